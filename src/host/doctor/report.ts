@@ -30,7 +30,7 @@ export interface RemedyStep {
   commands: ShellText[];
 }
 
-export const step = (text: string, ...commands: ShellText[]): RemedyStep => ({ text, commands });
+export const remedy = (text: string, ...commands: ShellText[]): RemedyStep => ({ text, commands });
 
 export interface DoctorReport {
   /** `HEALTHY` needs a read through the quorum. `UNDECIDED` means that there was none, and no check shows why. */

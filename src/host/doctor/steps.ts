@@ -11,7 +11,7 @@ import type { PlannedStep } from './decide.ts';
 import type { DoctorFacts, LocalFix } from './facts.ts';
 import { adviceForNeed, describeGivingUp, type GatedAction } from './gate.ts';
 import { type ClusterModel, hasNeverStarted, isReplaced, nameOfMember, statusesOf } from './model.ts';
-import { type RemedyStep, step } from './report.ts';
+import { remedy, type RemedyStep } from './report.ts';
 import { adviseOnDisk, adviseOnQuota, findFullest, findGains, isNearQuota } from './space.ts';
 import { isRancher, selectorOf } from '../host.ts';
 
@@ -65,34 +65,34 @@ const voterCommand = (model: ClusterModel): ShellText =>
 
 function stopSteps({ facts }: ClusterModel): RemedyStep[] {
   const { control, dataDir } = facts.host;
-  if (!control) return [step('Stop etcd through the program that started it.')];
+  if (!control) return [remedy('Stop etcd through the program that started it.')];
   const commands = stopCommands(control);
   const database = memberDatabasePath(join(dataDir, MEMBER_DIRECTORY));
   if (control.kind === 'pod' && facts.isRunning) {
     const text = 'Stop etcd. If the kubelet does not end it, as after a reboot, run etcdkit member stop';
-    return [step(text, ...commands, sh`flock -w 120 ${argument(database)} true`)];
+    return [remedy(text, ...commands, sh`flock -w 120 ${argument(database)} true`)];
   }
   const text = facts.isRunning ? 'Stop etcd' : 'Stop etcd, so that it does not start by itself';
-  return commands.length > 0 ? [step(text, ...commands)] : [];
+  return commands.length > 0 ? [remedy(text, ...commands)] : [];
 }
 
 function startSteps({ facts, latest, absent }: ClusterModel): RemedyStep[] {
   const { control, stop } = facts.host;
   const undo = sh`etcdkit ${[sh`member start`, hostFlags(facts)]}`;
   const start = control
-    ? step('Start etcd', ...(stop ? [undo] : startCommands(control, facts.host)))
-    : step('Start etcd as it was started before.');
+    ? remedy('Start etcd', ...(stop ? [undo] : startCommands(control, facts.host)))
+    : remedy('Start etcd as it was started before.');
   if (latest) return [start];
-  const others = step(`Then run etcdkit doctor on the hosts of ${joinWithAnd(absent.map(nameOfMember))}.`);
-  return [step(START_CAUTION), start, ...(absent.length > 0 ? [others] : [])];
+  const others = remedy(`Then run etcdkit doctor on the hosts of ${joinWithAnd(absent.map(nameOfMember))}.`);
+  return [remedy(START_CAUTION), start, ...(absent.length > 0 ? [others] : [])];
 }
 
 function installSteps(model: ClusterModel): RemedyStep[] {
   const { facts } = model;
   const { install, purpose, path = '', hasRunSince } = facts.host.stop ?? {};
   const mayBeGivenUp = purpose === 'install' && (facts.isRunning || hasRunSince);
-  const alternative = mayBeGivenUp ? [step(describeGivingUp(path))] : [];
-  if (!install) return [step(adviceFor('restore-unfinished', model)), ...alternative];
+  const alternative = mayBeGivenUp ? [remedy(describeGivingUp(path))] : [];
+  if (!install) return [remedy(adviceFor('restore-unfinished', model)), ...alternative];
   const flags = [
     ...hostFlags(facts),
     ...install.gone.map((name) => option('gone', name)),
@@ -101,7 +101,7 @@ function installSteps(model: ClusterModel): RemedyStep[] {
     ...(install.acceptsLoss ? [option('accept-loss')] : []),
   ];
   return [
-    step('Finish the restore', sh`etcdkit member install ${[argument(install.path), flags]}`),
+    remedy('Finish the restore', sh`etcdkit member install ${[argument(install.path), flags]}`),
     ...alternative,
   ];
 }
@@ -117,7 +117,7 @@ function stopOldSteps({ facts, outsiders }: ClusterModel): RemedyStep[] {
         : overSsh(host, sh`etcdkit member stop`),
     );
   return [
-    step('Stop the old cluster for good. Its data keeps any writes that it has taken since', ...commands),
+    remedy('Stop the old cluster for good. Its data keeps any writes that it has taken since', ...commands),
   ];
 }
 
@@ -125,7 +125,7 @@ function replaceSteps({ facts, entry }: ClusterModel): RemedyStep[] {
   const isStandby = entry?.isLearner && entry.hasStarted && !facts.isOnlyEndpoint;
   const flags = [...clusterFlags(facts), ...(isStandby ? [option('standby')] : [])];
   const text = 'Replace this member with a copy from the others. Its old data is kept';
-  return [step(text, sh`etcdkit ${[sh`member replace`, flags]}`)];
+  return [remedy(text, sh`etcdkit ${[sh`member replace`, flags]}`)];
 }
 
 function rescueSteps(model: ClusterModel): RemedyStep[] {
@@ -133,11 +133,11 @@ function rescueSteps(model: ClusterModel): RemedyStep[] {
   const recover = recoverCommand(host.dataDir, store.wal === 'absent' ? undefined : host.walDir);
   const backups = host.backupDir === undefined ? [] : [argument(host.backupDir)];
   return [
-    step(
+    remedy(
       'Damage can hide other members. If this member has peers, name one with --peer instead of going on.',
     ),
     ...(unobserved === undefined ? stopSteps(model) : []),
-    step(
+    remedy(
       `Save what is left. Add any ${backups.length > 0 ? 'other ' : ''}backups to the command. Its output has the next steps`,
       sh`${[recover, backups]} -o ${argument(`rescued-${time}.db`)}`,
     ),
@@ -151,21 +151,21 @@ function rebuildSteps(model: ClusterModel): RemedyStep[] {
   const [folder, flags] = [`restored-${time}`, hostFlags(facts)];
   const walDir = host.walDir === undefined ? '' : option('source-wal-dir', host.walDir);
   const restore = sh`etcdkit restore ${[argument(host.dataDir), walDir, sh`--keep-tail`, option('all-members', folder), flags]}`;
-  const choice = step(
+  const choice = remedy(
     `If etcd is meant to run at ${joinWithAnd(absent.map(nameOfMember))}, start it there with initial-cluster-state existing, and with all members in initial-cluster. That brings the quorum back, so skip the rest.`,
   );
   const text = 'If no etcd has ever run there, restore this member alone, with all its writes';
   if (!host.control || isRancher(host))
-    return [choice, ...stopSteps(model), step(`${text}. The output has the next steps`, restore)];
+    return [choice, ...stopSteps(model), remedy(`${text}. The output has the next steps`, restore)];
   const install = sh`etcdkit member install ${[argument(join(folder, `${entry?.name}.etcd`)), flags]}`;
-  return [choice, step(text, sh`etcdkit ${[sh`member stop`, flags]}`, restore, install)];
+  return [choice, remedy(text, sh`etcdkit ${[sh`member stop`, flags]}`, restore, install)];
 }
 
 function updateUrlSteps({ facts, entry, serving }: ClusterModel): RemedyStep[] {
   const others = serving.map(({ status }) => status.clientUrl);
   const urls = option('peer-urls', facts.settings.peerUrls.join());
   const update = sh`${ctlCommand(facts, others)} member update ${argument(entry?.id ?? '')} ${urls}`;
-  return [step('Unless this host is a copy whose original will return, register its new URL', update)];
+  return [remedy('Unless this host is a copy whose original will return, register its new URL', update)];
 }
 
 function shrinkSteps(model: ClusterModel): RemedyStep[] {
@@ -174,15 +174,15 @@ function shrinkSteps(model: ClusterModel): RemedyStep[] {
   const areAllKnown = statuses.length === model.members.length;
   const gains = findGains(model.facts, findFullest(model)!.sizeBytes);
   if (areAllKnown && !(isNearQuota(model) && gains.defrag))
-    return [step('All members are below their quotas again. Clear the alarm', disarm)];
+    return [remedy('All members are below their quotas again. Clear the alarm', disarm)];
   const revision = Math.max(...statuses.map((status) => status.revision));
   const isCompacted = statuses.some(({ compactRevision }) => compactRevision >= revision);
   const compact = sh`${voterCommand(model)} --command-timeout 10m compaction --physical ${revision}`;
   const defrag = sh`${ctlCommand(model.facts, voterUrlsOf(model))} --command-timeout 10m defrag`;
   const pause = 'and clear the alarm. Each member pauses meanwhile';
   return gains.compact && !isCompacted
-    ? [step(`Drop the history of the keys, shrink the databases, ${pause}`, compact, defrag, disarm)]
-    : [step(`Shrink the databases, ${pause}`, defrag, disarm)];
+    ? [remedy(`Drop the history of the keys, shrink the databases, ${pause}`, compact, defrag, disarm)]
+    : [remedy(`Shrink the databases, ${pause}`, defrag, disarm)];
 }
 
 const ACTIONS: Record<GatedAction | 'check-again', (model: ClusterModel) => RemedyStep[]> = {
@@ -196,9 +196,9 @@ const ACTIONS: Record<GatedAction | 'check-again', (model: ClusterModel) => Reme
   'update-url': updateUrlSteps,
   shrink: shrinkSteps,
   disarm: (model) => [
-    step('No voter has another hash now. Clear the alarm', sh`${voterCommand(model)} alarm disarm`),
+    remedy('No voter has another hash now. Clear the alarm', sh`${voterCommand(model)} alarm disarm`),
   ],
-  'check-again': ({ facts }) => [step('Check again', sh`etcdkit ${[sh`doctor`, clusterFlags(facts)]}`)],
+  'check-again': ({ facts }) => [remedy('Check again', sh`etcdkit ${[sh`doctor`, clusterFlags(facts)]}`)],
 };
 
 function chownStep({
@@ -216,18 +216,18 @@ function chownStep({
   const commands = changes.flatMap(([paths, ...programs]) =>
     paths.length > 0 ? programs.map((program) => sh`${program} ${paths.map(argument)}`) : [],
   );
-  return step('Give the files to that user', ...commands);
+  return remedy('Give the files to that user', ...commands);
 }
 
 /** etcd reads its certificates at each connection. The other parts of the control plane need a restart. */
 function renewSteps({ manifests, certDir }: Extract<LocalFix, { kind: 'renew' }>): RemedyStep[] {
   const renew = sh`kubeadm certs renew ${[sh`all`, certDir === undefined ? '' : option('cert-dir', certDir)]}`;
   const [first] = manifests;
-  if (first === undefined) return [step('Renew all certificates of kubeadm', renew)];
+  if (first === undefined) return [remedy('Renew all certificates of kubeadm', renew)];
   const directory = argument(dirname(first));
   const parking = argument(join(first, '../../restarting'));
   return [
-    step(
+    remedy(
       'Renew all certificates of kubeadm, and restart the control plane',
       renew,
       sh`mkdir -p ${parking}`,
@@ -235,7 +235,7 @@ function renewSteps({ manifests, certDir }: Extract<LocalFix, { kind: 'renew' }>
       sh`sleep ${MANIFEST_SCAN_SECONDS}`,
       sh`mv ${parking}/*.yaml ${directory}`,
     ),
-    step(
+    remedy(
       'Replace any copy of /etc/kubernetes/admin.conf, such as ~/.kube/config. Check the other nodes too.',
     ),
   ];
@@ -247,7 +247,7 @@ function fixSteps(fix: LocalFix, { host, time }: DoctorFacts): RemedyStep[] {
       return [chownStep(fix)];
     case 'move':
       return [
-        step(
+        remedy(
           'Move the others away',
           ...fix.moves.map(({ from, to }) => sh`mv ${argument(from)} ${argument(to)}`),
         ),
@@ -257,12 +257,12 @@ function fixSteps(fix: LocalFix, { host, time }: DoctorFacts): RemedyStep[] {
     case 'save': {
       const copy = argument(`backup-${time}.db`);
       return [
-        step(
+        remedy(
           'Stop the clients, and then copy the open database',
           sh`cp ${argument(fix.path)} ${copy}`,
           sh`etcdkit verify ${copy}`,
         ),
-        step(
+        remedy(
           'Then stop etcd, and put its data in place. If most members lack it, restore that copy with --skip-hash-check.',
         ),
       ];
@@ -274,7 +274,7 @@ function fixSteps(fix: LocalFix, { host, time }: DoctorFacts): RemedyStep[] {
         walDir,
         option('target-version', fix.version),
       ] as const;
-      return [step('Correct the list', sh`etcdkit migrate ${flags} --fix-cluster-version`)];
+      return [remedy('Correct the list', sh`etcdkit migrate ${flags} --fix-cluster-version`)];
     }
   }
 }
@@ -318,10 +318,12 @@ function withStoppedService(model: ClusterModel): ClusterModel {
 
 function describeStep(planned: PlannedStep, model: ClusterModel): RemedyStep[] {
   if (planned.do === 'fix') return fixSteps(planned.fix, model.facts);
-  if (planned.do === 'advise') return [step(adviceFor(planned.id, model))];
+  if (planned.do === 'advise') return [remedy(adviceFor(planned.id, model))];
   if (planned.do === 'refuse')
     return [
-      step(`${REFUSED[planned.action]}: ${planned.reason}. ${adviceForNeed(planned.need, model.facts.host)}`),
+      remedy(
+        `${REFUSED[planned.action]}: ${planned.reason}. ${adviceForNeed(planned.need, model.facts.host)}`,
+      ),
     ];
   return ACTIONS[planned.do](model);
 }
