@@ -5,7 +5,7 @@ import type { Context } from '../context.ts';
 import { ToolError, UsageError } from '../errors.ts';
 import { assertNoLogin } from '../format/urls.ts';
 import { flagText } from './flags.ts';
-import { environmentForHost, type OptionalHostOptions, readHostConnection } from './host-flags.ts';
+import { environmentForHost, type OptionalHostOptions, readHostConnection } from '../host/options.ts';
 
 /** The options for connecting to a running server, named as in etcdctl. */
 export interface ConnectionOptions {

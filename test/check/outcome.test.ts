@@ -16,7 +16,7 @@ import { ALARM_ACTION, ALARM_TYPE, txnRequest } from '../../src/format/proto/rpc
 import { plainContext } from '../../src/context.ts';
 import { checkUpgrade } from '../../src/commands/upgrade-check/upgrade-check.ts';
 import { restoreSnapshot } from '../../src/commands/restore/restore.ts';
-import { verifySnapshot } from '../../src/commands/verify/verify.ts';
+import { verifySnapshot } from '../../src/check/verify-input.ts';
 import {
   buildDatabase,
   compactedAt,

@@ -8,7 +8,7 @@ import { basename, join, relative } from 'node:path';
 import type { Disk } from '../../src/base/fs/disk.ts';
 import { RefusedError } from '../../src/errors.ts';
 import { plainContext } from '../../src/context.ts';
-import { verifySnapshot } from '../../src/commands/verify/verify.ts';
+import { verifySnapshot } from '../../src/check/verify-input.ts';
 import { type DiskCall, faultyDisk, hastyDisk } from '../support/faulty-disk.ts';
 import { type Case, usedSizeOf } from './case.ts';
 import {

@@ -8,7 +8,7 @@ import type { VerifyReport } from '../../src/check/report.ts';
 import { verify } from '../../src/check/verify.ts';
 import { CODES } from '../../src/errors.ts';
 import { plainContext } from '../../src/context.ts';
-import { verifySnapshot } from '../../src/commands/verify/verify.ts';
+import { verifySnapshot } from '../../src/check/verify-input.ts';
 import { type CommandResult, runCommand } from '../support/command.ts';
 import { randomFor } from '../support/mutate.ts';
 import { scratch } from '../support/scratch.ts';

@@ -12,7 +12,7 @@ import { verify } from '../../src/check/verify.ts';
 import { plainContext } from '../../src/context.ts';
 import { decodeManifest, encodeManifest, MANIFEST_NAME } from '../../src/input/manifest.ts';
 import { createBundle } from '../../src/commands/bundle/bundle.ts';
-import { verifySnapshot } from '../../src/commands/verify/verify.ts';
+import { verifySnapshot } from '../../src/check/verify-input.ts';
 import { unpackSparsely } from '../check/directories.ts';
 import { SOUND_INPUTS } from '../check/sound-inputs.ts';
 import { partsOf, entriesOf, type Entry, saying, tarGz, untarGz } from '../support/bundles.ts';

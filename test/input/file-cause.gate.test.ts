@@ -7,7 +7,7 @@ import { adviceText } from '../../src/check/advice.ts';
 import { restore, status } from '../../src/index.ts';
 import { plainContext } from '../../src/context.ts';
 import { snapshotStatus } from '../../src/commands/status/status.ts';
-import { verifySnapshot } from '../../src/commands/verify/verify.ts';
+import { verifySnapshot } from '../../src/check/verify-input.ts';
 import { buildDatabase, put, sealed, text } from '../store/database-builder.ts';
 import { tarOf } from '../support/archives.ts';
 import { recorder } from '../support/migration.ts';

@@ -12,7 +12,7 @@ import { openInput, sharingInputs } from '../../src/input/input.ts';
 import { requireLocalPath } from '../../src/input/operand.ts';
 import { hashkv } from '../../src/commands/hashkv/hashkv.ts';
 import { restoreSnapshot } from '../../src/commands/restore/restore.ts';
-import { verifySnapshot } from '../../src/commands/verify/verify.ts';
+import { verifySnapshot } from '../../src/check/verify-input.ts';
 import { readState } from '../../src/replay/state.ts';
 import { tarEntry, TAR_END, tarOf } from '../support/archives.ts';
 import { withVariables } from '../support/command.ts';

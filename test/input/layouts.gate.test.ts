@@ -14,7 +14,7 @@ import { drill } from '../../src/commands/drill/drill.ts';
 import { defrag } from '../../src/commands/defrag/defrag.ts';
 import { recover } from '../../src/recovery/recover.ts';
 import { snapshotStatus } from '../../src/commands/status/status.ts';
-import { verifySnapshot } from '../../src/commands/verify/verify.ts';
+import { verifySnapshot } from '../../src/check/verify-input.ts';
 import { plantMember } from '../check/directories.ts';
 import { tarOf, zipOf } from '../support/archives.ts';
 import { readFixture, unpacked } from '../support/fixtures.ts';

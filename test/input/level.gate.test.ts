@@ -14,7 +14,7 @@ import { createBundle } from '../../src/commands/bundle/bundle.ts';
 import { hashkv } from '../../src/commands/hashkv/hashkv.ts';
 import { checkUpgrade } from '../../src/commands/upgrade-check/upgrade-check.ts';
 import { restoreSnapshot } from '../../src/commands/restore/restore.ts';
-import { verifySnapshot, type VerifySnapshotOptions } from '../../src/commands/verify/verify.ts';
+import { verifySnapshot, type VerifySnapshotOptions } from '../../src/check/verify-input.ts';
 import { tarOf } from '../support/archives.ts';
 import { memberDir } from '../support/fixtures.ts';
 import { levelOf } from '../support/level-rows.ts';

@@ -21,7 +21,7 @@ import {
 import { requireLocalPath } from '../../src/input/operand.ts';
 import { createBundle } from '../../src/commands/bundle/bundle.ts';
 import type { VerifyResult } from '../../src/commands/verify/result.ts';
-import { verifySnapshot } from '../../src/commands/verify/verify.ts';
+import { verifySnapshot } from '../../src/check/verify-input.ts';
 import { BIN, runProgram } from '../cli/program.ts';
 import { buildDatabase, put, sealed } from '../store/database-builder.ts';
 import { tarOf } from '../support/archives.ts';

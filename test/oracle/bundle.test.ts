@@ -8,7 +8,7 @@ import { test } from 'node:test';
 import { promisify } from 'node:util';
 import { plainContext } from '../../src/context.ts';
 import { decodeManifest, type Manifest } from '../../src/input/manifest.ts';
-import { verifySnapshot } from '../../src/commands/verify/verify.ts';
+import { verifySnapshot } from '../../src/check/verify-input.ts';
 import { unpacked } from '../support/fixtures.ts';
 import { projectRoot } from '../support/project.ts';
 import { scratch } from '../support/scratch.ts';

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { plainContext } from '../../src/context.ts';
-import { measureSpace, type SpaceReport } from '../../src/commands/du/measure.ts';
+import { measureSpace, type SpaceReport } from '../../src/inspect/space/measure.ts';
 import { scratch } from '../support/scratch.ts';
 import {
   ask,

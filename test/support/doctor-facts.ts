@@ -2,7 +2,7 @@
 import type { TestContext } from 'node:test';
 import type { Diagnosis } from '../../src/host/doctor/diagnosis.ts';
 import { plainContext } from '../../src/context.ts';
-import { diagnoseHost } from '../../src/commands/doctor/diagnose.ts';
+import { diagnoseHost } from '../../src/host/doctor/examine.ts';
 import { toDoctorResult } from '../../src/commands/doctor/doctor.ts';
 import { doctorText } from '../../src/commands/doctor/print.ts';
 import { hostTree, podManifest, UNIT_TEXT } from './host-trees.ts';

@@ -10,7 +10,7 @@ import { listInputs, type ListOptions } from '../../src/input/backup-list.ts';
 import { toExitStatus } from '../../src/commands/verify/command.ts';
 import { BACKUP_STATES, type BackupState } from '../../src/commands/verify/states.ts';
 import { type Series, verifySeries } from '../../src/commands/verify/verify-series.ts';
-import { verifySnapshot } from '../../src/commands/verify/verify.ts';
+import { verifySnapshot } from '../../src/check/verify-input.ts';
 import { tarOf, zipOf } from './archives.ts';
 import { readFixture, unpacked } from './fixtures.ts';
 

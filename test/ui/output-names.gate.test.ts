@@ -9,7 +9,7 @@ import { shellQuote } from '../../src/base/text/shell.ts';
 import { loadCommands } from '../../src/cli/commands.ts';
 import { CONNECTION_FLAGS } from '../../src/ui/shared-flags.ts';
 import { plainContext } from '../../src/context.ts';
-import { verifySnapshot } from '../../src/commands/verify/verify.ts';
+import { verifySnapshot } from '../../src/check/verify-input.ts';
 import { openChannel } from '../support/channel.ts';
 import { type CommandResult, runCommand } from '../support/command.ts';
 import { fixture } from '../support/fixtures.ts';

@@ -2,7 +2,7 @@
 import { defineListing } from '../../ui/operation.ts';
 import type { ReportEntry } from '../../ui/report-entry.ts';
 import { SHARED_FLAGS } from '../../ui/shared-flags.ts';
-import { labeledPrinter } from '../meta/list-print.ts';
+import { labeledPrinter } from '../../ui/print/labeled-list.ts';
 import type { AlarmLsItem } from './ls.ts';
 
 export const alarmLsCommand = defineListing({

@@ -3,7 +3,7 @@ import type { Context } from '../../context.ts';
 import { formatId } from '../../format/ids.ts';
 import { ALARM_NAMES } from '../../format/proto/rpcpb.ts';
 import type { WithItems } from '../../ui/operation.ts';
-import { readSchema, type SchemaOptions } from '../meta/schema.ts';
+import { readSchema, type SchemaOptions } from '../../inspect/schema.ts';
 
 /** An active alarm. */
 export interface AlarmLsItem {

@@ -2,9 +2,9 @@
 import { encodeString } from '../../base/text/go-text.ts';
 import type { Context } from '../../context.ts';
 import type { Filled, Warned } from '../../ui/options.ts';
-import { shownText } from '../../ui/print/go-text.ts';
-import { readSchema, type SchemaOptions } from '../meta/schema.ts';
-import { TYPE_NAMES } from './range-text.ts';
+import { shownText } from '../../base/text/shown-text.ts';
+import { readSchema, type SchemaOptions } from '../../inspect/schema.ts';
+import { TYPE_NAMES } from '../../inspect/permission-text.ts';
 
 /** The options of `authLs`. */
 export interface AuthLsOptions extends SchemaOptions {

@@ -2,7 +2,7 @@
 import { ROOT } from '../../store/apply/users.ts';
 import type { ReportEntry } from '../../ui/report-entry.ts';
 import type { AuthLsResult, AuthPermission } from './ls.ts';
-import { EVERYTHING, rangeText } from './range-text.ts';
+import { EVERYTHING, rangeText } from '../../inspect/permission-text.ts';
 
 export function authText({ enabled, authRevision, users, roles }: AuthLsResult): string {
   const status = `Authentication Status: ${enabled ?? 'unknown'}\nAuthRevision: ${authRevision ?? 'unknown'}\n`;

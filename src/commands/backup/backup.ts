@@ -43,9 +43,9 @@ import { packBackup } from './packing.ts';
 import { planRetention } from './retention.ts';
 import { type ConnectionOptions, readConnectionOrHost } from '../../ui/connection-flags.ts';
 import { flagText } from '../../ui/flags.ts';
-import { type HostOptions, readHostOptions } from '../../ui/host-flags.ts';
+import { type HostOptions, readHostOptions } from '../../host/options.ts';
 import type { RunOptions } from '../../ui/options.ts';
-import { streamBackup } from '../save/fetch.ts';
+import { streamBackup } from '../../output/fetch.ts';
 
 /** No job runs this long, so an older temporary file belongs to a killed job. */
 const LEFTOVER_AGE_MS = 24 * 3_600_000;

@@ -41,7 +41,7 @@ import {
 } from './build-manifest.ts';
 import { deliver, type Destination } from '../../output/delivery.ts';
 import { assertReadsBack, type ExpectedPart } from '../../output/read-back.ts';
-import { copyRunningMember, fetchDatabase } from './running-member.ts';
+import { copyRunningMember, fetchDatabase } from '../../output/running-member.ts';
 
 /** File format of a bundle. The format `db.gz` holds only the database and has no manifest. */
 export type Container = ArchiveFormat;

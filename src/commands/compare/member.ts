@@ -21,7 +21,7 @@ import { assertHasRoot, changedWhileRead, type Database, openDatabase } from '..
 import { compactRevisionOf, readMarks } from '../../store/mvcc/marks.ts';
 import { EMPTY_STORE_REVISION, newestRevision } from '../../store/mvcc/newest-revision.ts';
 import { type SchemaState, schemaVersionOf } from '../../store/schema/state.ts';
-import { verifyOpened } from '../verify/verify.ts';
+import { verifyOpened } from '../../check/verify-input.ts';
 
 /** A position in the raft log. */
 export interface WalPosition {

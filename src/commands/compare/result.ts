@@ -1,7 +1,7 @@
 /** The result of `compare`, and its construction from the compared members. */
 import type { InputKind } from '../../datadir/paths.ts';
 import { formatId } from '../../format/ids.ts';
-import { keyText } from '../../ui/key-text.ts';
+import { keyText } from '../../base/text/key-text.ts';
 import { type FindingJson, findingJson } from '../../ui/report-entry.ts';
 import { INPUT_VERDICTS, type InputVerdict } from '../verify/result.ts';
 import type { Warned } from '../../ui/options.ts';

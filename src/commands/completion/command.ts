@@ -1,10 +1,10 @@
 /** The `completion` command. */
 import { UsageError } from '../../errors.ts';
 import { type CommandCall, defineCommand } from '../../ui/command.ts';
-import { bashScript } from './bash.ts';
-import { fishScript } from './fish.ts';
-import { powershellScript } from './powershell.ts';
-import { zshScript } from './zsh.ts';
+import { bashScript } from '../../ui/shells/bash.ts';
+import { fishScript } from '../../ui/shells/fish.ts';
+import { powershellScript } from '../../ui/shells/powershell.ts';
+import { zshScript } from '../../ui/shells/zsh.ts';
 import { writeOut } from '../../ui/output.ts';
 
 const SHELLS = new Map([

@@ -27,7 +27,7 @@ import { rewrite } from '../../store/rewrite.ts';
 import { assertAbsent, assertOutside } from '../../output/path.ts';
 import type { RunOptions, Warned } from '../../ui/options.ts';
 import { copyFile } from '../restore/database.ts';
-import { assertFree } from '../restore/target.ts';
+import { assertFree } from '../../output/member-target.ts';
 import {
   type DatabaseTarget,
   detectEngine,

@@ -9,7 +9,7 @@ import {
 } from '../../format/proto/kvpb.ts';
 import { keyValue } from '../../format/proto/mvccpb.ts';
 import { writeOut, writeBuffered } from '../../ui/output.ts';
-import { ANSWER_PRINTERS } from '../kv/print-key-answer.ts';
+import { ANSWER_PRINTERS } from '../../ui/print/key-answer.ts';
 import { defineCommand } from '../../ui/command.ts';
 import type { CtlCall, CtlCommand } from './command.ts';
 import { toShownKey, unsupportedFormat } from './display.ts';

@@ -5,7 +5,7 @@ import { authChangeResponse } from '../../format/proto/auth-service.ts';
 import { type Permission, PERMISSION_TYPE } from '../../format/proto/authpb.ts';
 import { API, type RequestOf, type ResponseOf, type UnaryMethod } from '../../rpc/api.ts';
 import type { FlagValues } from '../../ui/flags.ts';
-import { EVERYTHING, rangeText, TYPE_NAMES } from '../auth/range-text.ts';
+import { EVERYTHING, rangeText, TYPE_NAMES } from '../../inspect/permission-text.ts';
 import { defineCommand } from '../../ui/command.ts';
 import type { CtlCall, CtlCommand } from './command.ts';
 import type { Display } from './display.ts';

@@ -13,7 +13,7 @@ import {
   environmentForHost,
   type HostConnection,
   readHostConnection,
-} from '../../ui/host-flags.ts';
+} from '../../host/options.ts';
 import { endOutput, writeError, writeOut } from '../../ui/output.ts';
 import { createStyle } from '../../ui/style.ts';
 import type { CtlArguments, CtlCall, CtlCommand } from './command.ts';

@@ -4,9 +4,9 @@ import { type AnnotatePageOptions, annotatePage, type Note } from '../../format/
 import type { Page } from '../../format/bolt/page.ts';
 import { elementsOf, findOutside, type RawPages } from '../../format/bolt/raw-pages.ts';
 import { findPageOwner, type PageOwner } from './owner.ts';
-import type { Reading } from './reading.ts';
+import type { Reading } from '../../inspect/pages/reading.ts';
 import { isRevision, bucketMeanings } from './row-meaning.ts';
-import { isNeeded } from './survey.ts';
+import { isNeeded } from '../../inspect/pages/survey.ts';
 
 export interface ExplainedPage {
   page: Page;

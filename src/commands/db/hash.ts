@@ -5,7 +5,7 @@ import { BoltFile } from '../../format/bolt/file.ts';
 import type { Context } from '../../context.ts';
 import { hashDatabase } from '../../store/database-hash.ts';
 import type { RunOptions, Warned } from '../../ui/options.ts';
-import { readDatabase } from './reading.ts';
+import { readDatabase } from '../../inspect/pages/reading.ts';
 
 /** The hash of a database. */
 export interface DbHashResult extends Warned {

@@ -4,8 +4,8 @@ import { BoltFile, type Bucket, bucketsIn } from '../../format/bolt/file.ts';
 import { FIRST_DATA_PAGE } from '../../format/bolt/layout.ts';
 import type { Page } from '../../format/bolt/page.ts';
 import { elementsOf } from '../../format/bolt/raw-pages.ts';
-import type { Reading } from './reading.ts';
-import { type PageKind, surveyPages } from './survey.ts';
+import type { Reading } from '../../inspect/pages/reading.ts';
+import { type PageKind, surveyPages } from '../../inspect/pages/survey.ts';
 
 export interface PageOwner {
   kind: PageKind;

@@ -12,7 +12,7 @@ import { type ByteFormat, formatText } from './byte-format.ts';
 import { type Annotation, toAnnotation } from './explained.ts';
 import { bucketHeader } from './page-print.ts';
 import type { ShownPage } from './page.ts';
-import type { PageKind } from './survey.ts';
+import type { PageKind } from '../../inspect/pages/survey.ts';
 
 /** A page as it is stored. The fields of its header are null if it is unreadable. */
 export interface DbPageItem {

@@ -8,8 +8,8 @@ import type { WithItems } from '../../ui/operation.ts';
 import type { ByteFormat } from './byte-format.ts';
 import { type ExplainedPage, explainPage } from './explain.ts';
 import { nextPage } from './pages.ts';
-import { assertPages, type DbOptions, readDatabase, type Reading } from './reading.ts';
-import { isNeeded, type PageKind, type PageSurvey, surveyPages } from './survey.ts';
+import { assertPages, type DbOptions, readDatabase, type Reading } from '../../inspect/pages/reading.ts';
+import { isNeeded, type PageKind, type PageSurvey, surveyPages } from '../../inspect/pages/survey.ts';
 
 /** A readable page, or the error and kind of an unreadable one. */
 export type ShownPage =

@@ -3,8 +3,8 @@ import { pageTypeName } from '../../format/bolt/layout.ts';
 import { RawPages } from '../../format/bolt/raw-pages.ts';
 import type { Context } from '../../context.ts';
 import type { WithItems } from '../../ui/operation.ts';
-import { type DbOptions, readDatabase } from './reading.ts';
-import { type PageKind, type PageSurvey, surveyPages } from './survey.ts';
+import { type DbOptions, readDatabase } from '../../inspect/pages/reading.ts';
+import { type PageKind, type PageSurvey, surveyPages } from '../../inspect/pages/survey.ts';
 
 /** The header of a page, and its use. */
 export interface DbPagesItem {

@@ -8,15 +8,15 @@ import type { FindingSink } from '../../errors.ts';
 import type { State } from '../../replay/state.ts';
 import type { KeyEntry } from '../../store/mvcc/key-directory.ts';
 import type { ItemOptions, DamageOptions, RunOptions } from '../../ui/options.ts';
-import type { KeySelectionOptions } from '../du/selection.ts';
-import { type DecryptionOptions, toStateOptions } from '../kv/read.ts';
-import { firstDifference, type StoredValue } from '../kv/value-diff/stored.ts';
-import type { ValueChange } from '../kv/value-diff/values.ts';
-import { ValueReader } from '../kv/value-reader.ts';
-import { compareAuth, type DiffAuthChange } from './auth.ts';
-import { type ChangeCounts, type ChangeKind, noChanges } from './group-counts.ts';
-import type { MatchedKey } from './pairs.ts';
-import { readSides, type Side, type SideOptions } from './sides.ts';
+import type { KeySelectionOptions } from '../../inspect/keys/selection.ts';
+import { type DecryptionOptions, toStateOptions } from '../../ui/state-options.ts';
+import { firstDifference, type StoredValue } from '../../inspect/value-diff/stored.ts';
+import type { ValueChange } from '../../inspect/value-diff/values.ts';
+import { ValueReader } from '../../inspect/keys/value-reader.ts';
+import { compareAuth, type DiffAuthChange } from '../../inspect/diff/auth.ts';
+import { type ChangeCounts, type ChangeKind, noChanges } from '../../inspect/diff/group-counts.ts';
+import type { MatchedKey } from '../../inspect/diff/pairs.ts';
+import { readSides, type Side, type SideOptions } from '../../inspect/diff/sides.ts';
 
 /** The options of `diff`. */
 export interface DiffOptions extends RunOptions, DamageOptions, DecryptionOptions, KeySelectionOptions {
@@ -97,7 +97,9 @@ export async function diffStates(
   context: Context,
 ): Promise<DiffReport> {
   context.expectPhases?.(2);
-  const details = options.values ? (await import('../kv/value-diff/values.ts')).diffValues : undefined;
+  const details = options.values
+    ? (await import('../../inspect/value-diff/values.ts')).diffValues
+    : undefined;
   const needsRegistry = Boolean(options.namespace || options.printer?.groupsObjects);
   return await readSides(
     { ...sides, selection: options, needsRegistry },

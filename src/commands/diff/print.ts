@@ -3,7 +3,7 @@ import { escapeControls } from '../../base/text/go-text.ts';
 import { withCommas } from '../../base/text/humanize.ts';
 import type { CommandCall } from '../../ui/command.ts';
 import type { ExitStatus } from '../../ui/exit.ts';
-import { keyText } from '../../ui/key-text.ts';
+import { keyText } from '../../base/text/key-text.ts';
 import { writeBuffered, writeError } from '../../ui/output.ts';
 import { DamageReport } from '../../ui/print/damage.ts';
 import { encodeJson } from '../../ui/print/json.ts';
@@ -11,12 +11,12 @@ import { type ListPrinter, openList } from '../../ui/print/list.ts';
 import { chooseFormat } from '../../ui/print/printer.ts';
 import { toDocument, toEntry } from '../../ui/report-entry.ts';
 import { type Terminal, detectTerminal } from '../../ui/terminal.ts';
-import { chooseGrouping, type GroupingOptions, groupsObjects } from '../du/grouping.ts';
-import { COLOURS, leaseText, SIGNS, valueChangeCell, valueChangeText } from '../kv/print-value-changes.ts';
-import { toLeaseId } from '../kv/stored-key.ts';
-import { describeAuthChange, type DiffAuthChange } from './auth.ts';
+import { chooseGrouping, type GroupingOptions, groupsObjects } from '../../inspect/keys/grouping.ts';
+import { COLOURS, leaseText, SIGNS, valueChangeCell, valueChangeText } from '../../ui/print/value-changes.ts';
+import { toLeaseId } from '../../inspect/keys/stored-key.ts';
+import { describeAuthChange, type DiffAuthChange } from '../../inspect/diff/auth.ts';
 import type { ComparedState, DiffReport, KeyDifference } from './diff.ts';
-import { type ChangeCounts, CHANGES, GroupCounts, countChanges } from './group-counts.ts';
+import { type ChangeCounts, CHANGES, GroupCounts, countChanges } from '../../inspect/diff/group-counts.ts';
 import { type DiffGroup, type DiffResult, toDiffItem } from './result.ts';
 
 /** How to list the differences. `short` means `keys` if only a few keys differ, and `groups` otherwise. */

@@ -5,7 +5,7 @@ import type { Cause } from '../../host/doctor/report.ts';
 import { saveFacts } from '../../host/doctor/saved-facts.ts';
 import { contradiction } from '../../ui/flags.ts';
 import { findSetOption } from '../../ui/options.ts';
-import { diagnoseHost, readDiagnosisOptions, replayFacts } from './diagnose.ts';
+import { diagnoseHost, readDiagnosisOptions, replayFacts } from '../../host/doctor/examine.ts';
 import type { DoctorCause, DoctorOptions, DoctorResult } from './types.ts';
 
 const TIMEOUT_MS = 2000;

@@ -1,6 +1,6 @@
 /** The options and the result of `doctor`. The types of the library include this file, so it must not import the schema of the facts. */
 import type { CauseId } from '../../host/doctor/causes.ts';
-import type { HostOptions } from '../../ui/host-flags.ts';
+import type { HostOptions } from '../../host/options.ts';
 import type { RunOptions, Warned } from '../../ui/options.ts';
 
 /** The options for observing this host and its peers. */

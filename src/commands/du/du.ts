@@ -2,13 +2,13 @@
 import type { Context } from '../../context.ts';
 import { throwDamage, UsageError } from '../../errors.ts';
 import { flagText } from '../../ui/flags.ts';
-import { keyText } from '../../ui/key-text.ts';
+import { keyText } from '../../base/text/key-text.ts';
 import { type DamageOptions, optionName, type RunOptions, type Warned } from '../../ui/options.ts';
-import { groupsObjects } from './grouping.ts';
-import { measureSpace, type SpaceReport } from './measure.ts';
-import type { SpacePart } from './parts.ts';
-import { sumBytes, type SpaceSums } from './rows.ts';
-import type { KeySelectionOptions } from './selection.ts';
+import { groupsObjects } from '../../inspect/keys/grouping.ts';
+import { measureSpace, type SpaceReport } from '../../inspect/space/measure.ts';
+import type { SpacePart } from '../../inspect/space/parts.ts';
+import { sumBytes, type SpaceSums } from '../../inspect/space/rows.ts';
+import type { KeySelectionOptions } from '../../inspect/keys/selection.ts';
 
 /** The options of `du`. */
 export interface DuOptions extends RunOptions, DamageOptions, KeySelectionOptions {

@@ -1,11 +1,11 @@
 /** Formats the result of `du`: rows that add up to the file size, and the size after a defragmentation. */
 import { escapeControls } from '../../base/text/go-text.ts';
 import { humanizeBytes, withCommas } from '../../base/text/humanize.ts';
-import { type BarRow, printBars } from '../../ui/print/bars.ts';
+import { type BarRow, printBars } from './bars.ts';
 import { labeledLine as line } from '../../ui/print/text.ts';
 import { type ReportEntry, toRow } from '../../ui/report-entry.ts';
 import type { DuFiles, DuOptions, DuPart, DuResult, DuRow, DuSelection, DuSums } from './du.ts';
-import { addSums, sumBytes } from './rows.ts';
+import { addSums, sumBytes } from '../../inspect/space/rows.ts';
 
 /** Number of groups in the text. */
 const SHOWN_GROUPS = 20;

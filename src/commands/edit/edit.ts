@@ -58,7 +58,7 @@ import { detectOutputForm } from '../../output/name.ts';
 import { describeLosses } from '../../recovery/recover-summary.ts';
 import { assertSchema } from '../restore/source.ts';
 import { writeBackup } from '../../output/write-backup.ts';
-import { keyText } from '../../ui/key-text.ts';
+import { keyText } from '../../base/text/key-text.ts';
 import type { RunOptions, Warned } from '../../ui/options.ts';
 import { type ChangeOptions, readChanges } from './change-options.ts';
 import { type EditChanges, makeChanges } from './changes.ts';

@@ -6,7 +6,7 @@ import type { RegistryKey } from '../../format/kube/registry.ts';
 import { qualifiedName, type Resource, RESOURCES } from '../../format/kube/resources.ts';
 import type { KubeValue } from '../../format/kube/value.ts';
 import type { JsonObject } from '../../format/proto/json-ids.ts';
-import type { KubeObjects } from './objects.ts';
+import type { KubeObjects } from '../../inspect/kube/objects.ts';
 
 export const DEFINITIONS_FOLDER = 'apiextensions.k8s.io/customresourcedefinitions/';
 

@@ -18,7 +18,7 @@ import {
   readTimeMs,
 } from './incidents.ts';
 import { type Comparison, compareWithNewer, type MissingOptions, withoutNewer } from './missing-keys.ts';
-import { readObjects } from './objects.ts';
+import { readObjects } from '../../inspect/kube/objects.ts';
 import { decodingFlags, formatFlags, Selection, type SelectionOptions } from './selection.ts';
 
 /** The options of `k8sDeleted`. */

@@ -13,7 +13,7 @@ import { eachRecord } from '../../store/mvcc/records.ts';
 import { reasonToLeaveOut } from './apply-ready.ts';
 import type { DeletedObject } from './incidents.ts';
 import { type Comparison, isContainer } from './missing-keys.ts';
-import type { KubeObjects, KubeOptions, StoredObject } from './objects.ts';
+import type { KubeObjects, KubeOptions, StoredObject } from '../../inspect/kube/objects.ts';
 import type { Selection } from './selection.ts';
 
 /** The cluster deletes these all the time, so they are listed only by name. */

@@ -18,7 +18,7 @@ import {
   SELECTION_FLAGS,
   SELECTION_HELP,
 } from './flags.ts';
-import { UNREADABLE_HINTS } from './unreadable.ts';
+import { UNREADABLE_HINTS } from '../../inspect/kube/unreadable.ts';
 
 const FLAGS = {
   ...SELECTION_FLAGS,

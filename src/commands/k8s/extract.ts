@@ -5,7 +5,7 @@ import type { Context } from '../../context.ts';
 import { UsageError } from '../../errors.ts';
 import { assertAbsentOrEmpty } from '../../output/path.ts';
 import { contradiction, flagText } from '../../ui/flags.ts';
-import type { RevisionOptions } from '../kv/read.ts';
+import type { RevisionOptions } from '../../ui/state-options.ts';
 import type { Warned } from '../../ui/options.ts';
 import { type Deletions, findDeletions } from './absence.ts';
 import { planApplySteps } from './apply-steps.ts';
@@ -13,10 +13,10 @@ import { readCatalog } from './catalog.ts';
 import { type DeletedKey, findDeletedKeys } from './deleted-keys.ts';
 import { type LeftOut, ManifestWriter } from './manifest-writer.ts';
 import { compareWithNewer, type MissingOptions, withoutNewer } from './missing-keys.ts';
-import { type KubeObjects, readObjects, type StoredObject } from './objects.ts';
+import { type KubeObjects, readObjects, type StoredObject } from '../../inspect/kube/objects.ts';
 import { findReferrers } from './referrers.ts';
 import { decodingFlags, Selection, type SelectionOptions } from './selection.ts';
-import type { Unreadable } from './unreadable.ts';
+import type { Unreadable } from '../../inspect/kube/unreadable.ts';
 import { readLaterVolumes } from './volumes.ts';
 
 /** The options of `k8sExtract`. */

@@ -4,12 +4,12 @@ import { ToolError } from '../../errors.ts';
 import { qualifiedName } from '../../format/kube/resources.ts';
 import type { KubeValue } from '../../format/kube/value.ts';
 import type { ItemOptions } from '../../ui/options.ts';
-import type { RevisionOptions } from '../kv/read.ts';
-import { toLeaseId } from '../kv/stored-key.ts';
+import type { RevisionOptions } from '../../ui/state-options.ts';
+import { toLeaseId } from '../../inspect/keys/stored-key.ts';
 import { type Deletions, findDeletions } from './absence.ts';
 import { OLDER_BACKUP_STEP } from './absent-print.ts';
 import { type Catalog, readCatalog } from './catalog.ts';
-import { type KubeObjects, readObjects, type StoredObject } from './objects.ts';
+import { type KubeObjects, readObjects, type StoredObject } from '../../inspect/kube/objects.ts';
 import { Selection, type SelectionOptions } from './selection.ts';
 import { servedObject } from './served.ts';
 

@@ -15,9 +15,9 @@ import { DEFINITIONS_FOLDER } from './catalog.ts';
 import type { DeletedKey } from './deleted-keys.ts';
 import { manifestName } from './manifest-name.ts';
 import { NAMESPACES_FOLDER, VOLUMES_FOLDER } from './missing-keys.ts';
-import type { KubeObjects, StoredObject } from './objects.ts';
+import type { KubeObjects, StoredObject } from '../../inspect/kube/objects.ts';
 import { servedObject } from './served.ts';
-import { explainUnreadable, type Unreadable } from './unreadable.ts';
+import { explainUnreadable, type Unreadable } from '../../inspect/kube/unreadable.ts';
 import { judgeVolume, type LaterVolumes } from './volumes.ts';
 
 /** The objects that were skipped for one reason. */

@@ -6,7 +6,7 @@ import type { JsonObject, JsonValue } from '../../format/proto/json-ids.ts';
 import { reasonToLeaveOut } from './apply-ready.ts';
 import { PREREQUISITE_FOLDERS } from './apply-steps.ts';
 import type { DeletedKey } from './deleted-keys.ts';
-import type { KubeObjects, StoredObject } from './objects.ts';
+import type { KubeObjects, StoredObject } from '../../inspect/kube/objects.ts';
 
 /**
  * Returns each as `RESOURCE/NAME`. An object refers to another by a `namespace` and a `name` at any depth. A binding also

@@ -6,7 +6,7 @@ import { qualifiedName } from '../../format/kube/resources.ts';
 import { parseSelector } from '../../format/kube/selector.ts';
 import type { JsonObject } from '../../format/proto/json-ids.ts';
 import type { Catalog } from './catalog.ts';
-import type { KubeObjects, KubeOptions } from './objects.ts';
+import type { KubeObjects, KubeOptions } from '../../inspect/kube/objects.ts';
 import { resolveResources } from './resource-words.ts';
 
 /** The options that select Kubernetes objects. */

@@ -2,11 +2,11 @@
 import { basename } from 'node:path';
 import type { Context } from '../../context.ts';
 import type { ItemOptions } from '../../ui/options.ts';
-import type { RevisionOptions } from '../kv/read.ts';
+import type { RevisionOptions } from '../../ui/state-options.ts';
 import { listenForApi } from './api/listener.ts';
 import { KubeApi } from './api/router.ts';
 import { readCatalog } from './catalog.ts';
-import { type KubeOptions, readObjects } from './objects.ts';
+import { type KubeOptions, readObjects } from '../../inspect/kube/objects.ts';
 
 /** The options of `k8sServe`. `onFinding` applies until the server is stopped. */
 export interface K8sServeOptions extends KubeOptions, RevisionOptions {}

@@ -6,7 +6,7 @@ import type { JsonObject } from '../../format/proto/json-ids.ts';
 import { encodeRevision } from '../../store/mvcc/record.ts';
 import { eachRecord, type TakeRecord } from '../../store/mvcc/records.ts';
 import { VOLUMES_FOLDER } from './missing-keys.ts';
-import type { KubeObjects } from './objects.ts';
+import type { KubeObjects } from '../../inspect/kube/objects.ts';
 
 /** The versions of volumes from after the revision of a state, by name. */
 export type LaterVolumes = ReadonlyMap<string, JsonObject | undefined>;

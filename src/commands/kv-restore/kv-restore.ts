@@ -24,7 +24,7 @@ import { assertOneCluster } from '../../client/one-cluster.ts';
 import { scanOf } from '../../store/mvcc/store.ts';
 import { readConnection, readConnectionOrHost } from '../../ui/connection-flags.ts';
 import { flagText } from '../../ui/flags.ts';
-import { assertHostFlag } from '../../ui/host-flags.ts';
+import { assertHostFlag } from '../../host/options.ts';
 import { selectRange } from '../../ui/key-range.ts';
 import { readUntil } from '../../ui/until.ts';
 import { isAsInSource, isWrite, makePlan, nameKey, type Plan } from './plan.ts';

@@ -1,6 +1,6 @@
 /** The options, the preview and the result of `kv restore`. */
 import type { ConnectionOptions } from '../../ui/connection-flags.ts';
-import type { OptionalHostOptions } from '../../ui/host-flags.ts';
+import type { OptionalHostOptions } from '../../host/options.ts';
 import type { RunOptions, Warned } from '../../ui/options.ts';
 
 /** The options of `kvRestore`. It needs `endpoints` or `host`. */

@@ -4,7 +4,7 @@ import { defineListing } from '../../ui/operation.ts';
 import { chooseFormat } from '../../ui/print/printer.ts';
 import { GLOBAL_FLAGS, SHARED_FLAGS } from '../../ui/shared-flags.ts';
 import { EVENT_PRINTERS } from './events-print.ts';
-import { type StoredKey, toStoredKey } from './stored-key.ts';
+import { type StoredKey, toStoredKey } from '../../inspect/keys/stored-key.ts';
 
 /** One change of a key. */
 export interface KeyEvent {

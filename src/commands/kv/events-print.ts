@@ -3,7 +3,7 @@ import type { ShownEvent } from './events.ts';
 import type { CommandCall } from '../../ui/command.ts';
 import type { ItemPrinter } from '../../ui/operation.ts';
 import { writeBuffered } from '../../ui/output.ts';
-import { shownText } from '../../ui/print/go-text.ts';
+import { shownText } from '../../base/text/shown-text.ts';
 import { type HexOption, writeJsonKey, writeKeyFields, writeSimpleKey } from '../../ui/print/key-value.ts';
 import { openList } from '../../ui/print/list.ts';
 import type { Format } from '../../ui/print/printer.ts';

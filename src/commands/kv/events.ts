@@ -10,9 +10,9 @@ import { scanOf } from '../../store/mvcc/store.ts';
 import { flagText } from '../../ui/flags.ts';
 import { type RangeOptions, selectRange } from '../../ui/key-range.ts';
 import type { ItemOptions } from '../../ui/options.ts';
-import { shownKeyParts, type ShownKey } from '../../ui/shown-key.ts';
+import { shownKeyParts, type ShownKey } from '../../inspect/keys/shown-key.ts';
 import { decodeHead, PreviousRecords } from './previous.ts';
-import { readInput, type KeyReadOptions } from './read.ts';
+import { readInput, type KeyReadOptions } from '../../ui/state-options.ts';
 
 /** The options of `kvEvents`. */
 export interface KvEventsOptions extends KeyReadOptions, RangeOptions {

@@ -4,8 +4,8 @@ import { type Flags, flagText } from '../../ui/flags.ts';
 import { defineListing } from '../../ui/operation.ts';
 import { chooseFormat } from '../../ui/print/printer.ts';
 import { SHARED_FLAGS } from '../../ui/shared-flags.ts';
-import { ANSWER_PRINTERS } from './print-key-answer.ts';
-import { toStoredKey } from './stored-key.ts';
+import { ANSWER_PRINTERS } from '../../ui/print/key-answer.ts';
+import { toStoredKey } from '../../inspect/keys/stored-key.ts';
 
 const FLAGS = {
   'range-end': { kind: 'text', position: 2, text: 'End the range before this key' },

@@ -19,10 +19,10 @@ import { scanOf } from '../../store/mvcc/store.ts';
 import { contradiction, flagText } from '../../ui/flags.ts';
 import { type RangeOptions, selectRange } from '../../ui/key-range.ts';
 import type { ItemOptions } from '../../ui/options.ts';
-import type { ShownKey } from '../../ui/shown-key.ts';
-import { type Order, OrderedKeys } from './ordered.ts';
-import { readInput, type KeyReadOptions, type RevisionOptions } from './read.ts';
-import { ValueReader } from './value-reader.ts';
+import type { ShownKey } from '../../inspect/keys/shown-key.ts';
+import { type Order, OrderedKeys } from '../../inspect/keys/ordered.ts';
+import { readInput, type KeyReadOptions, type RevisionOptions } from '../../ui/state-options.ts';
+import { ValueReader } from '../../inspect/keys/value-reader.ts';
 
 /** The options of `kvGet`. */
 export interface KvGetOptions extends KeyReadOptions, RevisionOptions, RangeOptions {

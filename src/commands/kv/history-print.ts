@@ -7,8 +7,8 @@ import { chooseFormat } from '../../ui/print/printer.ts';
 import { type ReportEntry, toEntry } from '../../ui/report-entry.ts';
 import { type Terminal, detectTerminal } from '../../ui/terminal.ts';
 import type { HistoryEvent, HistorySummary, KvHistoryItem } from './history.ts';
-import { COLOURS, leaseText, SIGNS, valueChangeCell, valueChangeText } from './print-value-changes.ts';
-import { valueChangesJson } from './value-change-json.ts';
+import { COLOURS, leaseText, SIGNS, valueChangeCell, valueChangeText } from '../../ui/print/value-changes.ts';
+import { valueChangesJson } from '../../ui/value-change-json.ts';
 
 const CHANGES = { create: 'added', update: 'changed', delete: 'removed' } as const;
 const REVISION_WIDTH = 8;

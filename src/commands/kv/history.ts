@@ -11,14 +11,19 @@ import { encodeRevision, type RecordView } from '../../store/mvcc/record.ts';
 import { eachRecord } from '../../store/mvcc/records.ts';
 import { scanOf } from '../../store/mvcc/store.ts';
 import { selectRange } from '../../ui/key-range.ts';
-import { type KeyJson, keyJson } from '../../ui/key-text.ts';
+import { type KeyJson, keyJson } from '../../base/text/key-text.ts';
 import type { ItemOptions } from '../../ui/options.ts';
-import { shownKeyParts } from '../../ui/shown-key.ts';
+import { shownKeyParts } from '../../inspect/keys/shown-key.ts';
 import { PreviousRecords } from './previous.ts';
-import { type DecryptionOptions, readInput, type KeyReadOptions, type RevisionOptions } from './read.ts';
-import { toLeaseId } from './stored-key.ts';
-import type { ValueChangeJson } from './value-change-json.ts';
-import type { ValueChange } from './value-diff/values.ts';
+import {
+  type DecryptionOptions,
+  readInput,
+  type KeyReadOptions,
+  type RevisionOptions,
+} from '../../ui/state-options.ts';
+import { toLeaseId } from '../../inspect/keys/stored-key.ts';
+import type { ValueChangeJson } from '../../ui/value-change-json.ts';
+import type { ValueChange } from '../../inspect/value-diff/values.ts';
 
 /** The options of `kvHistory`. */
 export interface KvHistoryOptions extends KeyReadOptions, RevisionOptions, DecryptionOptions {
@@ -72,7 +77,9 @@ export async function kvHistory(
 ): Promise<HistorySummary> {
   const { fromRev = 0, toRev, onItem } = options;
   const isWanted = keyFilter(scanOf(selectRange(key, options)));
-  const diffValues = options.diff ? (await import('./value-diff/values.ts')).diffValues : undefined;
+  const diffValues = options.diff
+    ? (await import('../../inspect/value-diff/values.ts')).diffValues
+    : undefined;
   // Value diffs need the previous version, which may be older than `fromRev`.
   const from = encodeRevision(diffValues ? 0 : fromRev, 0);
   const to = toRev === undefined ? undefined : encodeRevision(toRev + 1, 0);

@@ -4,7 +4,7 @@ import type { CommandCall } from '../../ui/command.ts';
 import type { Flags } from '../../ui/flags.ts';
 import { defineListing } from '../../ui/operation.ts';
 import { writeBuffered } from '../../ui/output.ts';
-import { shownText, visibleText } from '../../ui/print/go-text.ts';
+import { shownText, visibleText } from '../../base/text/shown-text.ts';
 import { openList, printItems } from '../../ui/print/list.ts';
 import { chooseFormat } from '../../ui/print/printer.ts';
 import { sizeItem } from '../../ui/report-entry.ts';

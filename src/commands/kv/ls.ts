@@ -7,7 +7,7 @@ import { Pacer } from '../../base/work/pacer.ts';
 import type { Context } from '../../context.ts';
 import { KeyDirectory, type KeyEntry } from '../../store/mvcc/key-directory.ts';
 import type { ItemOptions } from '../../ui/options.ts';
-import { readInput, type KeyReadOptions, type RevisionOptions } from './read.ts';
+import { readInput, type KeyReadOptions, type RevisionOptions } from '../../ui/state-options.ts';
 
 /** The options of `kvLs`. */
 export interface KvLsOptions extends KeyReadOptions, RevisionOptions {

@@ -9,7 +9,7 @@ import type { Pair } from '../../store/backend/backend.ts';
 import { KeyTable, RECORD_START } from '../../store/mvcc/key-table.ts';
 import { valueFieldSize } from '../../store/mvcc/key-value.ts';
 import { joinLease, encodeRevision, RecordView } from '../../store/mvcc/record.ts';
-import { PART_SIZE, shownKeyParts, type ShownKey } from '../../ui/shown-key.ts';
+import { PART_SIZE, shownKeyParts, type ShownKey } from '../../inspect/keys/shown-key.ts';
 
 const RECORD_WORDS = 10;
 const SUB = RECORD_START;

@@ -12,9 +12,9 @@ import { KeyDirectory } from '../../store/mvcc/key-directory.ts';
 import { scanOf } from '../../store/mvcc/store.ts';
 import type { ItemOptions } from '../../ui/options.ts';
 import { readHeader } from './get.ts';
-import { type KeyReadOptions, readInput, type RevisionOptions } from './read.ts';
-import { type StoredKey, toStoredKey } from './stored-key.ts';
-import { ValueReader } from './value-reader.ts';
+import { type KeyReadOptions, readInput, type RevisionOptions } from '../../ui/state-options.ts';
+import { type StoredKey, toStoredKey } from '../../inspect/keys/stored-key.ts';
+import { ValueReader } from '../../inspect/keys/value-reader.ts';
 
 /** The options of `open`. `signal` and `onFinding` apply until the reader is closed. */
 export interface OpenOptions extends KeyReadOptions, RevisionOptions {}

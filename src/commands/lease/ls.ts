@@ -10,9 +10,9 @@ import { KeyDirectory, type KeyEntry } from '../../store/mvcc/key-directory.ts';
 import { leaseWords } from '../../store/mvcc/key-value.ts';
 import { LeaseIdSet } from '../../store/schema/lease-ids.ts';
 import type { WithItems } from '../../ui/operation.ts';
-import { shownText } from '../../ui/print/go-text.ts';
-import { OrderedKeys } from '../kv/ordered.ts';
-import type { SchemaOptions } from '../meta/schema.ts';
+import { shownText } from '../../base/text/shown-text.ts';
+import { OrderedKeys } from '../../inspect/keys/ordered.ts';
+import type { SchemaOptions } from '../../inspect/schema.ts';
 
 /** The options of `leaseLs`. */
 export interface LeaseLsOptions extends SchemaOptions {

@@ -33,7 +33,7 @@ import { apiServerOf, parkedPathOf, POD_MANIFEST_NAME } from '../../host/readers
 import { holdService, runServiceCommands, startCommands } from '../../host/service.ts';
 import { listOtherManifests, RESTART_RUNNING_KUBELET } from '../../host/services/pod.ts';
 import type { Context } from '../../context.ts';
-import { type DiagnosisOptions, findDiagnosedHost, readDiagnosisOptions } from '../doctor/diagnose.ts';
+import { type DiagnosisOptions, findDiagnosedHost, readDiagnosisOptions } from '../../host/doctor/examine.ts';
 import type { DoctorOptions } from '../doctor/types.ts';
 import { STOP_VERSION } from '../../host/doctor/gather/stop.ts';
 import { moveDataAside } from './exchange.ts';

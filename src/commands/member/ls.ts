@@ -2,7 +2,7 @@
 import type { Context } from '../../context.ts';
 import { formatId } from '../../format/ids.ts';
 import type { WithItems } from '../../ui/operation.ts';
-import { readSchema, type SchemaOptions } from '../meta/schema.ts';
+import { readSchema, type SchemaOptions } from '../../inspect/schema.ts';
 
 /** A member of the cluster. */
 export interface MemberLsItem {

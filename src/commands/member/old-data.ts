@@ -13,7 +13,7 @@ import { KEPT_PREFIX } from '../../host/doctor/gather/nearby.ts';
 import type { DataPlace } from '../../host/host.ts';
 import { EMPTY_STORE_REVISION } from '../../store/mvcc/newest-revision.ts';
 import { decodeSchema } from '../../store/schema/state.ts';
-import { readRevisionBound } from '../restore/old-revision.ts';
+import { readRevisionBound } from '../../inspect/old-revision.ts';
 
 export interface OldFiles {
   memberDir: string;

@@ -2,7 +2,7 @@
 import { defineListing } from '../../ui/operation.ts';
 import type { Item, ReportEntry } from '../../ui/report-entry.ts';
 import { SHARED_FLAGS } from '../../ui/shared-flags.ts';
-import { labeledPrinter } from './list-print.ts';
+import { labeledPrinter } from '../../ui/print/labeled-list.ts';
 import type { MetaLsItem } from './ls.ts';
 
 export const metaLsCommand = defineListing({

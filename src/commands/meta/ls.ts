@@ -7,9 +7,9 @@ import { CLUSTER_VERSION, DOWNGRADE } from '../../store/schema/buckets.ts';
 import { placeOf, type Row } from '../../store/schema/rows.ts';
 import type { SchemaState } from '../../store/schema/state.ts';
 import type { WithItems } from '../../ui/operation.ts';
-import { hexText } from '../../ui/print/go-text.ts';
+import { hexText } from '../../base/text/shown-text.ts';
 import { type ConfStateJson, confStateJson } from '../../ui/raft-json.ts';
-import { readSchema, type SchemaOptions } from './schema.ts';
+import { readSchema, type SchemaOptions } from '../../inspect/schema.ts';
 
 /** A field of the metadata. */
 export interface MetaLsItem {

@@ -13,7 +13,7 @@ import {
   lacksOnlyTail,
   revisionsIn,
 } from '../../recovery/recover-summary.ts';
-import { rescuePath } from '../verify/verdict.ts';
+import { rescuePath } from '../../check/repair-advice.ts';
 import { type Loss, LOSS_KINDS, lossesIn, UNCERTAINTIES } from '../../replay/losses.ts';
 import { subtractRanges } from '../../replay/ranges.ts';
 import { describeOrigin } from '../../store/schema/origin.ts';

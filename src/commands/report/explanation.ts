@@ -1,6 +1,6 @@
 /** Chooses the one fact about space that explains the state of a database, for the top of a report. */
 import { plural } from '../../base/text/humanize.ts';
-import { sumBytes } from '../du/rows.ts';
+import { sumBytes } from '../../inspect/space/rows.ts';
 import type { SpaceFigures } from './figures.ts';
 import { type Content, type Markup, markup, sizeData } from './markup.ts';
 import type { Redaction } from './redaction.ts';

@@ -1,5 +1,5 @@
 /** The map of the pages, and its grouping into a bounded number of cells. */
-import { PAGE_KINDS, type PageKind, type PageSurvey, type SurveyedRun } from '../db/survey.ts';
+import { PAGE_KINDS, type PageKind, type PageSurvey, type SurveyedRun } from '../../inspect/pages/survey.ts';
 
 export interface PageMap {
   pageSize: number;

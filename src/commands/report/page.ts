@@ -10,7 +10,7 @@ import { type Facts, hasLayer, type VerifyReport } from '../../check/report.ts';
 import { describeVerifyVerdict, listVerdictLimits } from '../../check/verdict-text.ts';
 import { describeCode } from '../../errors.ts';
 import { isDirectoryKind } from '../../datadir/paths.ts';
-import { CHANGES, type ChangeCounts, countChanges } from '../diff/group-counts.ts';
+import { CHANGES, type ChangeCounts, countChanges } from '../../inspect/diff/group-counts.ts';
 import { VERSION } from '../../version.ts';
 import { explainSpace } from './explanation.ts';
 import type { SectionFigures, DiffFigures, Figures } from './figures.ts';

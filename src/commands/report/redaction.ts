@@ -6,7 +6,7 @@ import { describeCode, describeWhere, type Finding } from '../../errors.ts';
 import { parseRegistryKey } from '../../format/kube/registry.ts';
 import { RESOURCES } from '../../format/kube/resources.ts';
 import { BUCKETS } from '../../store/schema/buckets.ts';
-import { CLUSTER_WIDE, NO_OBJECT } from '../du/grouping.ts';
+import { CLUSTER_WIDE, NO_OBJECT } from '../../inspect/keys/grouping.ts';
 import type { Figures } from './figures.ts';
 
 export type NameType = 'key' | 'prefix' | 'kind' | 'namespace' | 'user' | 'role';

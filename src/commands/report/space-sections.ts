@@ -1,6 +1,6 @@
 /** The sections of a report on space, writes and busiest keys. */
 import { humanizeBytes, plural, withCommas } from '../../base/text/humanize.ts';
-import { sumBytes, type SpaceSums } from '../du/rows.ts';
+import { sumBytes, type SpaceSums } from '../../inspect/space/rows.ts';
 import { forecastText } from './explanation.ts';
 import type { SpaceFigures } from './figures.ts';
 import { collapsed, type Content, countData, htmlTable, type Markup, markup, sizeData } from './markup.ts';

@@ -3,10 +3,10 @@ import { knownPrefixOf, parseRegistryKey, registryRoot } from '../../format/kube
 import type { State } from '../../replay/state.ts';
 import type { KeyEntry } from '../../store/mvcc/key-directory.ts';
 import type { RecordView } from '../../store/mvcc/record.ts';
-import type { PageSurvey } from '../db/survey.ts';
-import type { SpaceObserver } from '../du/measure.ts';
-import type { LeadingWalk } from '../du/follow.ts';
-import { type GroupingOptions, kindGroup, namespaceGroup } from '../du/grouping.ts';
+import type { PageSurvey } from '../../inspect/pages/survey.ts';
+import type { SpaceObserver } from '../../inspect/space/measure.ts';
+import type { LeadingWalk } from '../../inspect/space/follow.ts';
+import { type GroupingOptions, kindGroup, namespaceGroup } from '../../inspect/keys/grouping.ts';
 import {
   addSums,
   sumBytes,
@@ -16,7 +16,7 @@ import {
   type SpaceRow,
   type SpaceSums,
   measureKey,
-} from '../du/rows.ts';
+} from '../../inspect/space/rows.ts';
 import { SharedPrefixes } from './shared-prefixes.ts';
 
 /** Number of rows in a table of groups. */

@@ -6,7 +6,7 @@ import { UsageError } from '../../errors.ts';
 import type { Context } from '../../context.ts';
 import { openDamagedInput } from '../../input/damaged-input.ts';
 import type { OldPaths } from './old-members.ts';
-import { type OldRevision, readOldRevision } from './old-revision.ts';
+import { type OldRevision, readOldRevision } from '../../inspect/old-revision.ts';
 
 /** Number of revisions by which the old cluster may have been ahead of the inputs: a week at 1,500 writes a second. */
 export const BUMP_MARGIN = 1_000_000_000;

@@ -21,7 +21,7 @@ import {
 import type { SchemaState } from '../../store/schema/state.ts';
 import { type OldMembers, withoutMembers } from './old-members.ts';
 import type { RestoreRequest } from './request.ts';
-import type { MemberTarget, RestoreTarget } from './target.ts';
+import type { MemberTarget, RestoreTarget } from '../../output/member-target.ts';
 
 /** A member that this run creates a directory for. */
 export interface Local {

@@ -123,7 +123,7 @@ export const restoreCommand = defineOperation({
     }
     // etcdutl prints nothing to stdout.
     if (!call.style.compat || result.dryRun) print(result);
-    const { assertSpace } = await import('./target.ts');
+    const { assertSpace } = await import('../../output/member-target.ts');
     assertSpace(result.space);
   },
 });

@@ -8,7 +8,7 @@ import { assertOutside } from '../../output/path.ts';
 import { describeFirstLoss, type KnownLosses, lacksOnlyTail } from '../../recovery/recover-summary.ts';
 import type { Recovery } from '../../recovery/recover.ts';
 import type { RestoreRequest } from './request.ts';
-import { pickFirstTarget, locateWalDir } from './target.ts';
+import { pickFirstTarget, locateWalDir } from '../../output/member-target.ts';
 
 /** Throws `UsageError` if an option for directories is given with a file, or the reverse. */
 export function assertOptionsApply({ path, isDirectory }: OpenedInput, options: RestoreRequest): void {

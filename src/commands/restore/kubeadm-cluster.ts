@@ -4,7 +4,7 @@ import type { Context } from '../../context.ts';
 import { ToolError } from '../../errors.ts';
 import { itemsAt, membersOf, textAt, valueAt } from '../../format/kube/members.ts';
 import { parseGoYaml } from '../../format/yaml.ts';
-import { type KubeObjects, readObjects } from '../k8s/objects.ts';
+import { type KubeObjects, readObjects } from '../../inspect/kube/objects.ts';
 
 type Value = Parameters<typeof membersOf>[0];
 

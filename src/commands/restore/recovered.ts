@@ -18,7 +18,7 @@ import type { Recovery } from '../../recovery/recover.ts';
 import { assertBackupUndamaged } from '../../output/write-backup.ts';
 import { HISTORY_SHARE_MIN, type RowChanges } from './database.ts';
 import { readDirectoryCluster } from './old-members.ts';
-import { type OldRevision, readOldRevision, readUnverifiedRevision } from './old-revision.ts';
+import { type OldRevision, readOldRevision, readUnverifiedRevision } from '../../inspect/old-revision.ts';
 import type { RestoreSource } from './restore-source.ts';
 import { requireKnownVersion, type SnapshotFacts } from './source.ts';
 

@@ -7,13 +7,13 @@ import { UsageError } from '../../errors.ts';
 import type { Until } from '../../replay/until.ts';
 import type { Version } from '../../store/versions.ts';
 import { flagText, invalidValue } from '../../ui/flags.ts';
-import { type HostOptions, readHostOptions } from '../../ui/host-flags.ts';
+import { type HostOptions, readHostOptions } from '../../host/options.ts';
 import type { RunOptions } from '../../ui/options.ts';
 import { readUntil } from '../../ui/until.ts';
 import type { PageLayout } from './database.ts';
 import type { IncludedOutput } from './included.ts';
 import { parseOwner } from './owner.ts';
-import type { RestoreTarget } from './target.ts';
+import type { RestoreTarget } from '../../output/member-target.ts';
 
 /** The options of `restore`. */
 export interface RestoreOptions extends RunOptions, HostOptions {

@@ -3,7 +3,7 @@ import type { Disk } from '../../base/fs/disk.ts';
 import type { Member } from '../../format/proto/member-json.ts';
 import type { DatabaseResult, PageLayout, RowChanges } from './database.ts';
 import type { OldPaths } from './old-members.ts';
-import type { OldRevision } from './old-revision.ts';
+import type { OldRevision } from '../../inspect/old-revision.ts';
 import type { RestoreResult } from './result.ts';
 import type { SnapshotFacts } from './source.ts';
 

@@ -83,7 +83,7 @@ import {
   locateSnapDir,
   spaceNeeds,
   locateWalDir,
-} from './target.ts';
+} from '../../output/member-target.ts';
 import { logChanges, logPaths } from './upstream-log.ts';
 import { describeSource, isRescue } from './describe-source.ts';
 

@@ -21,7 +21,7 @@ import {
   startWarnings,
 } from './pitfalls.ts';
 import type { HostService } from './request.ts';
-import type { SpaceNeed } from './target.ts';
+import type { SpaceNeed } from '../../output/member-target.ts';
 
 /** The result of `restore`. */
 export interface RestoreResult {

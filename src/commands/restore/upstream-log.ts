@@ -5,7 +5,7 @@ import type { RestoredCluster } from '../../datadir/cluster-plan.ts';
 import type { Version } from '../../store/versions.ts';
 import type { Bump } from './bump.ts';
 import type { SnapshotFacts } from './source.ts';
-import { type MemberTarget, locateSnapDir, locateWalDir } from './target.ts';
+import { type MemberTarget, locateSnapDir, locateWalDir } from '../../output/member-target.ts';
 
 /** Default mmap size of etcdutl, which it logs. */
 const UPSTREAM_MAP_SIZE = 10 * 2 ** 30;

@@ -26,7 +26,7 @@ export async function save(options: SaveOptions, context: Context): Promise<Save
   const offline = OFFLINE_FLAGS.find((name) => (Reflect.get(options, optionName(name)) ?? false) !== false);
   if (offline)
     throw new UsageError('usage.arguments', `${flagText(offline)} requires ${flagText('data-dir')}`);
-  const { fetchSnapshot } = await import('./fetch.ts');
+  const { fetchSnapshot } = await import('../../output/fetch.ts');
   const { warnWithoutLeader } = await import('../../client/member-choice.ts');
   const fetched = await fetchSnapshot({ ...server, output }, context);
   await warnWithoutLeader(server, context);

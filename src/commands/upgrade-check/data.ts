@@ -8,7 +8,7 @@ import { parseId } from '../../format/ids.ts';
 import type { AlarmMember } from '../../format/proto/rpcpb.ts';
 import { changedWhileRead } from '../../store/database.ts';
 import type { Context } from '../../context.ts';
-import type { UpgradeInput } from './input.ts';
+import type { UpgradeInput } from '../../inspect/upgrade-input.ts';
 import { type MemberAccess, verifyRunning } from './running.ts';
 
 /** Codes of the findings that the caller judges for the target version. */

@@ -14,8 +14,8 @@ import { ToolError } from '../../errors.ts';
 import { writeConsistentCopy } from '../../input/consistent-copy.ts';
 import { type ConnectionOptions, readConnectionOrHost } from '../../ui/connection-flags.ts';
 import { flagText } from '../../ui/flags.ts';
-import type { HostOptions } from '../../ui/host-flags.ts';
-import type { UpgradeInput } from './input.ts';
+import type { HostOptions } from '../../host/options.ts';
+import type { UpgradeInput } from '../../inspect/upgrade-input.ts';
 
 /** The options that lead to the running member. */
 export type MemberAccess = ConnectionOptions & HostOptions;
@@ -66,7 +66,7 @@ async function fetchFromMember(
     throw new ToolError('backup.changing', `${problem}, and no WAL shows which member to ask for a backup`, {
       hint: 'pass the data directory, or stop etcd',
     });
-  const { fetchDatabase } = await import('../bundle/running-member.ts');
+  const { fetchDatabase } = await import('../../output/running-member.ts');
   const reasons: string[] = [];
   const noteFailure = (error: unknown): undefined => {
     if (!(error instanceof ToolError) || error.code === 'interrupted') throw error;

@@ -10,7 +10,7 @@ import type { ClusterEvent } from '../../datadir/cluster-log.ts';
 import { currentCluster } from '../../datadir/membership.ts';
 import type { Downgrade } from '../../store/schema/state.ts';
 import { compareMinor, parseVersion, TRAITS, traitsOf, type Version } from '../../store/versions.ts';
-import type { UpgradeInput } from './input.ts';
+import type { UpgradeInput } from '../../inspect/upgrade-input.ts';
 
 interface Goal {
   to: Version;

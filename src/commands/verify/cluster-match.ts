@@ -28,7 +28,7 @@ import { Cluster } from '../../store/apply/cluster.ts';
 import { Overlay } from '../../store/backend/overlay.ts';
 import { KeyDirectory } from '../../store/mvcc/key-directory.ts';
 import { encodeRevision } from '../../store/mvcc/record.ts';
-import { verifySnapshot, type VerifySnapshotOptions } from './verify.ts';
+import { verifySnapshot, type VerifySnapshotOptions } from '../../check/verify-input.ts';
 import { assertOneCluster } from '../../client/one-cluster.ts';
 
 const SAMPLE_SIZE = 32;

@@ -24,8 +24,8 @@ import {
 } from './backup-summary.ts';
 import type { FleetOptions } from './fleet.ts';
 import { summarizeWarnings, toVerifiedInput, type VerifiedInput, type VerifyResult } from './result.ts';
-import { unreadableReport } from './verdict.ts';
-import { isWholeWal, verifySnapshot, type VerifySnapshotOptions } from './verify.ts';
+import { unreadableReport } from '../../check/repair-advice.ts';
+import { isWholeWal, verifySnapshot, type VerifySnapshotOptions } from '../../check/verify-input.ts';
 
 /** The options of `verify`. With `endpoints`, each input is also compared with that cluster. */
 export interface VerifyOptions extends RunOptions, ConnectionOptions, FleetOptions {

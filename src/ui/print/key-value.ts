@@ -1,8 +1,8 @@
 /** Streams a key and its value in etcdctl's formats. Every function returns false once stdout is closed. */
 import { escapeText } from '../../base/text/go-text.ts';
-import type { ShownKey } from '../shown-key.ts';
+import type { ShownKey } from '../../inspect/keys/shown-key.ts';
 import { writeBuffered } from '../output.ts';
-import { GoQuoter, hexText } from './go-text.ts';
+import { GoQuoter, hexText } from '../../base/text/shown-text.ts';
 
 export interface HexOption {
   /** Whether to print bytes and ids in hex, as `etcdctl --hex` does. */

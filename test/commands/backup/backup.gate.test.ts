@@ -7,7 +7,7 @@ import { type Context, plainContext } from '../../../src/context.ts';
 import { isNamedAsBackup } from '../../../src/input/layouts.ts';
 import { backup, type BackupOptions, type BackupResult } from '../../../src/commands/backup/backup.ts';
 import { doubtAboutNewest, formatBackupName } from '../../../src/input/backup-name.ts';
-import { verifySnapshot } from '../../../src/commands/verify/verify.ts';
+import { verifySnapshot } from '../../../src/check/verify-input.ts';
 import { plantMember } from '../../check/directories.ts';
 import { type BackupSource, startBackupSource } from '../../support/backup-source.ts';
 import { faultyDisk, hastyDisk, watchedDisk } from '../../support/faulty-disk.ts';

@@ -29,7 +29,7 @@ import { decodeManifest, type Manifest } from '../../../src/input/manifest.ts';
 import { summarizeWal } from '../../../src/datadir/needed-files.ts';
 import { createBundle, type CreateOptions, type CreateReport } from '../../../src/commands/bundle/bundle.ts';
 import { hashkv } from '../../../src/commands/hashkv/hashkv.ts';
-import { verifySnapshot } from '../../../src/commands/verify/verify.ts';
+import { verifySnapshot } from '../../../src/check/verify-input.ts';
 import { tarGz, untarGz } from '../../support/bundles.ts';
 import { NEVER_MS } from '../../support/fake-time.ts';
 import { type DiskCall, type Fault, faultyDisk, hastyDisk } from '../../support/faulty-disk.ts';

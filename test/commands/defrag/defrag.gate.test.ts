@@ -20,7 +20,7 @@ import { plainContext } from '../../../src/context.ts';
 import { hashkv } from '../../../src/commands/hashkv/hashkv.ts';
 import { defrag, type DefragOptions, type DefragResult } from '../../../src/commands/defrag/defrag.ts';
 import { snapshotStatus } from '../../../src/commands/status/status.ts';
-import { verifySnapshot } from '../../../src/commands/verify/verify.ts';
+import { verifySnapshot } from '../../../src/check/verify-input.ts';
 import { memberOf, unpackSparsely } from '../../check/directories.ts';
 import { buildDatabase, deletion, put, sealed } from '../../store/database-builder.ts';
 import { differingRows, readDatabaseRows } from '../../support/database-rows.ts';

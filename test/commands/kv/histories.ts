@@ -2,7 +2,7 @@
 import { randomUUID } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { ShownKey } from '../../../src/ui/shown-key.ts';
+import type { ShownKey } from '../../../src/inspect/keys/shown-key.ts';
 import { buildDatabase, compactedAt, leaseRow, type Pair } from '../../store/database-builder.ts';
 import type { TwinStore } from '../../store/twin-store.ts';
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { layOutGrid, type PageMap } from '../../../src/commands/report/page-map.ts';
-import type { SurveyedRun } from '../../../src/commands/db/survey.ts';
+import type { SurveyedRun } from '../../../src/inspect/pages/survey.ts';
 
 function mapPages(...runs: readonly (readonly [SurveyedRun['kind'], number])[]): PageMap {
   const list: SurveyedRun[] = [];

@@ -11,7 +11,7 @@ import type { RestoreRequest } from '../../../src/commands/restore/request.ts';
 import { restoreSnapshot } from '../../../src/commands/restore/restore.ts';
 import { type Bump, BUMP_MARGIN, planBump, revisionAbove } from '../../../src/commands/restore/bump.ts';
 import { listOldDirectories } from '../../../src/commands/restore/old-members.ts';
-import { readRevisionBound } from '../../../src/commands/restore/old-revision.ts';
+import { readRevisionBound } from '../../../src/inspect/old-revision.ts';
 import { BoltView } from '../../../src/store/backend/bolt-view.ts';
 import { memberOf } from '../../check/directories.ts';
 import { readDatabaseRows } from '../../support/database-rows.ts';

@@ -9,7 +9,7 @@ import { defrag } from '../../../src/commands/defrag/defrag.ts';
 import type { RestoreRequest } from '../../../src/commands/restore/request.ts';
 import { restoreSnapshot } from '../../../src/commands/restore/restore.ts';
 import type { RestoreResult } from '../../../src/commands/restore/result.ts';
-import { verifySnapshot } from '../../../src/commands/verify/verify.ts';
+import { verifySnapshot } from '../../../src/check/verify-input.ts';
 import { buildDatabase, type Pair, put, sealed } from '../../store/database-builder.ts';
 import { scratch } from '../../support/scratch.ts';
 

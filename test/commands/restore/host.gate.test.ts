@@ -12,7 +12,7 @@ import { prepareHost } from '../../../src/commands/restore/host.ts';
 import { restoreOnHost } from '../../../src/commands/restore/restore.ts';
 import type { RestoreRequest } from '../../../src/commands/restore/request.ts';
 import type { RestoreResult } from '../../../src/commands/restore/result.ts';
-import type { RestoreTarget } from '../../../src/commands/restore/target.ts';
+import type { RestoreTarget } from '../../../src/output/member-target.ts';
 import type { HostService } from '../../../src/commands/restore/request.ts';
 import { buildDatabase, deletion, metaRows, put, sealed, text } from '../../store/database-builder.ts';
 import { zipOf } from '../../support/archives.ts';

@@ -6,7 +6,7 @@ import { type ListedBackup, listInputs } from '../../../src/input/backup-list.ts
 import { plainContext } from '../../../src/context.ts';
 import type { BackupSummary } from '../../../src/commands/verify/backup-summary.ts';
 import { verifySeries } from '../../../src/commands/verify/verify-series.ts';
-import { verifySnapshot } from '../../../src/commands/verify/verify.ts';
+import { verifySnapshot } from '../../../src/check/verify-input.ts';
 import { formatBackupName } from '../../../src/input/backup-name.ts';
 import { changeValue, HOUR_MS, writeBackup } from '../../support/backup-series.ts';
 import { needsLinux } from '../../support/needs.ts';

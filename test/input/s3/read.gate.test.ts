@@ -6,7 +6,7 @@ import { gzipSync } from 'node:zlib';
 import { plainContext } from '../../../src/context.ts';
 import { listPrefix } from '../../../src/input/s3/read.ts';
 import { restoreSnapshot } from '../../../src/commands/restore/restore.ts';
-import { verifySnapshot } from '../../../src/commands/verify/verify.ts';
+import { verifySnapshot } from '../../../src/check/verify-input.ts';
 import { tarOf } from '../../support/archives.ts';
 import { memberDir, readFixture } from '../../support/fixtures.ts';
 import { verifyAll } from '../../support/layouts.ts';

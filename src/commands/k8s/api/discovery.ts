@@ -3,7 +3,7 @@ import { textAt } from '../../../format/kube/members.ts';
 import { apiGroup } from '../../../format/kube/resources.ts';
 import type { JsonInput } from '../../../format/proto/json-ids.ts';
 import type { Catalog, StoredResource } from '../catalog.ts';
-import type { KubeObjects } from '../objects.ts';
+import type { KubeObjects } from '../../../inspect/kube/objects.ts';
 
 export const READ_VERBS = ['get', 'list', 'watch'];
 

@@ -8,9 +8,9 @@ import { parseSelector } from '../../../format/kube/selector.ts';
 import type { KubeValue } from '../../../format/kube/value.ts';
 import { type JsonInput, type JsonObject, stringifyJson } from '../../../format/proto/json-ids.ts';
 import type { StoredResource } from '../catalog.ts';
-import type { KubeObjects, StoredObject } from '../objects.ts';
+import type { KubeObjects, StoredObject } from '../../../inspect/kube/objects.ts';
 import { servedObject } from '../served.ts';
-import { explainUnreadable, UNREADABLE_HINTS } from '../unreadable.ts';
+import { explainUnreadable, UNREADABLE_HINTS } from '../../../inspect/kube/unreadable.ts';
 import { type ApiResponse, failureResponse, jsonResponse } from './response.ts';
 
 export interface ReadRequest {

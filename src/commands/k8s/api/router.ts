@@ -4,7 +4,7 @@ import { textAt } from '../../../format/kube/members.ts';
 import { decodeKubeValue } from '../../../format/kube/value.ts';
 import type { JsonInput } from '../../../format/proto/json-ids.ts';
 import type { Catalog, StoredResource } from '../catalog.ts';
-import type { KubeObjects } from '../objects.ts';
+import type { KubeObjects } from '../../../inspect/kube/objects.ts';
 import { buildDiscovery, READ_VERBS, versionPath } from './discovery.ts';
 import { describeFlaw, readList, readOne } from './reads.ts';
 import { type ApiResponse, failureResponse, jsonResponse } from './response.ts';

@@ -1,0 +1,74 @@
+/** Adds the result of `du` to the facts, if space is short. */
+import type { Context } from '../../../context.ts';
+import { CHANGED, retryIfChanged } from '../../../datadir/changing-files.ts';
+import { ToolError } from '../../../errors.ts';
+import { isAtQuota } from '../decide.ts';
+import type { DoctorFacts, UsageRow } from '../facts.ts';
+import type { ClusterModel } from '../model.ts';
+import { isNearQuota, USAGE_ROW_COUNT } from '../space.ts';
+import { keyText } from '../../../base/text/key-text.ts';
+import { measureSpace, type SpaceReport } from '../../../inspect/space/measure.ts';
+import { FREE_PAGES, OVERHEAD } from '../../../inspect/space/parts.ts';
+import { sumBytes } from '../../../inspect/space/rows.ts';
+
+/** A large database is read in place. Even at its quota, it changes when a lease expires. */
+const TRIES = 3;
+
+const PART_USES = [
+  [FREE_PAGES, 'free'],
+  [OVERHEAD, 'overhead'],
+] as const;
+
+/** Returns whether the advice depends on the content of the database. */
+export function needsUsage(model: ClusterModel): boolean {
+  const { isRunning, local } = model.facts;
+  const [largestOnDisk] = local.find(({ usage }) => usage)?.usage ?? [];
+  // The database of a running member is read from a temporary copy, which could fill that disk.
+  if (largestOnDisk) return !isRunning && largestOnDisk.use === 'database';
+  return isAtQuota(model) || isNearQuota(model);
+}
+
+/** Throws like `du`. A damaged database gets no usage. */
+export async function addUsage({ host, store, status }: DoctorFacts, context: Context): Promise<void> {
+  const retry = { tries: TRIES, signal: context.signal };
+  const report = await retryIfChanged(() => measure(host.dataDir, context), retry);
+  if (report === CHANGED) return;
+  const { forecast, compactRevision = 0 } = report;
+  store.usage = forecast && {
+    rows: listLargestRows(report),
+    defragmentedBytes: forecast.defragmented.etcds,
+    compactedBytes: forecast.compacted.etcds,
+  };
+  // The metrics have only a compaction since the start.
+  if (status) status.compactRevision = Math.max(status.compactRevision, compactRevision);
+}
+
+async function measure(dataDir: string, context: Context): Promise<SpaceReport | typeof CHANGED> {
+  const grouping = { by: 'kind or prefix', depth: 2, registryPrefix: undefined } as const;
+  try {
+    return await measureSpace(dataDir, { grouping, rowsMax: USAGE_ROW_COUNT, report: () => {} }, context);
+  } catch (error) {
+    if (error instanceof ToolError && error.code === 'backup.changing') return CHANGED;
+    throw error;
+  }
+}
+
+function describeGroup(name: string): string {
+  if (name === '') return 'keys without a prefix';
+  return name.endsWith('/') ? `keys under ${keyText(name)}` : `${keyText(name)} objects`;
+}
+
+/** Preallocated space is left out, because it does not count against the quota. */
+function listLargestRows({ rows, parts }: SpaceReport): UsageRow[] {
+  const groups = rows.map((row): UsageRow => ({
+    name: describeGroup(row.name),
+    sizeBytes: sumBytes(row),
+    use: 2 * row.liveBytes >= sumBytes(row) ? 'live' : 'history',
+  }));
+  const rest = PART_USES.map(([name, use]): UsageRow => {
+    const sizes = parts.filter(({ kind }) => kind === name).map(({ bytes }) => bytes);
+    return { name, sizeBytes: sizes.reduce((sum, bytes) => sum + bytes, 0), use };
+  });
+  const taking = [...groups, ...rest].filter(({ sizeBytes }) => sizeBytes > 0);
+  return taking.sort((a, b) => b.sizeBytes - a.sizeBytes).slice(0, USAGE_ROW_COUNT);
+}

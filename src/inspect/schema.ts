@@ -1,0 +1,33 @@
+/** Reads the metadata buckets: members, users, alarms and other fields stored alongside the keys. */
+import type { Context } from '../context.ts';
+import { readState } from '../replay/state.ts';
+import { schemaRows } from '../store/backend/stored-rows.ts';
+import type { Row } from '../store/schema/rows.ts';
+import { decodeSchema, type SchemaState } from '../store/schema/state.ts';
+import type { DamageOptions, Filled, RunOptions } from '../ui/options.ts';
+
+/** The options of the functions that list members, alarms and metadata. */
+export interface SchemaOptions extends RunOptions, DamageOptions {
+  /** WAL directory, if it is outside the data directory. */
+  walDir?: string | undefined;
+}
+
+export interface StoredSchema {
+  state: SchemaState;
+  /** Raw rows by bucket. */
+  rows: ReadonlyMap<string, Row[]>;
+  /** Whether damage was found, so that a missing row may be an unreadable one. */
+  isDamaged: boolean;
+}
+
+export async function readSchema(
+  path: string,
+  { walDir, onFinding: report }: Filled<SchemaOptions, 'onFinding'>,
+  context: Context,
+): Promise<StoredSchema> {
+  return await readState(path, { walDir, report, takesNewest: true }, context, async (state) => {
+    const rows = schemaRows(state.rows);
+    const decoded = decodeSchema(rows, { file: state.databaseName, report: state.report });
+    return { rows, state: decoded, isDamaged: state.firstDamage() !== undefined };
+  });
+}

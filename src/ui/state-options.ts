@@ -1,0 +1,50 @@
+/** Opens the state that the options of a reading function select. */
+import type { Context } from '../context.ts';
+import { throwDamage } from '../errors.ts';
+import { readState, type State, type StateOptions } from '../replay/state.ts';
+import type { DamageOptions, RunOptions } from './options.ts';
+import { readUntil } from './until.ts';
+
+/** The options of the functions that read keys. */
+export interface KeyReadOptions extends RunOptions, DamageOptions {
+  /** WAL directory, if it is outside the data directory. */
+  walDir?: string | undefined;
+}
+
+/** The options that select an earlier state. They exclude each other. */
+export interface RevisionOptions {
+  /** Revision to read at. 0 is the latest. */
+  rev?: number | undefined;
+  /** Point to read at: a revision, `index:N`, `before-delete:KEY` or a time. */
+  until?: string | number | Date | undefined;
+}
+
+/** The option of the functions that decode Kubernetes objects. */
+export interface DecryptionOptions {
+  /** The API server's EncryptionConfiguration file. Values that it has a key for are decrypted. */
+  encryptionConfig?: string | undefined;
+}
+
+type InputOptions = KeyReadOptions & RevisionOptions & DecryptionOptions;
+
+/** Opens the state and passes it to `read`. Throws like `readState`, and `usage` for an invalid point. */
+export async function readInput<T>(
+  path: string,
+  options: InputOptions,
+  context: Context,
+  read: (state: State) => Promise<T>,
+): Promise<T> {
+  return await readState(path, toStateOptions(options, context), context, read);
+}
+
+export function toStateOptions(options: InputOptions, { notice }: Context): StateOptions {
+  const { rev, walDir, encryptionConfig, onFinding = throwDamage } = options;
+  return {
+    revision: rev,
+    until: readUntil(options, notice),
+    walDir,
+    encryptionConfig,
+    report: onFinding,
+    takesNewest: true,
+  };
+}
