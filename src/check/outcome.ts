@@ -1,6 +1,6 @@
 /** Decides whether findings and reports amount to damage. The outcome determines the exit code. */
 import { type Finding, isInaccessible, ToolError, UnsupportedError } from '../errors.ts';
-import type { VerifyReport } from './report.ts';
+import type { Verdict, VerifyReport } from './report.ts';
 
 /** Result of a check. `failed` means that the data could not be checked. */
 export type CheckOutcome = 'good' | 'damage' | 'failed';
@@ -33,3 +33,23 @@ export function assertAccessible({ verdict, findings }: VerifyReport): void {
   const { code, message, ...details } = cause;
   throw new ToolError(code, message, details);
 }
+
+/**
+ * - `good`: every check has passed.
+ * - `damaged`: the data contradicts its format or itself.
+ * - `missing`: the path does not exist, or is a folder without a backup.
+ * - `unchecked`: the input cannot be read here, so its health is unknown.
+ * - `changed`: another process wrote to the input, so its health is unknown.
+ * - `foreign`: the input does not belong to the cluster that it was compared with.
+ */
+export type InputVerdict = 'good' | 'damaged' | 'missing' | 'unchecked' | 'changed' | 'foreign';
+
+/** The verdict of a check in JSON. */
+export const INPUT_VERDICTS: Readonly<Record<Verdict, InputVerdict>> = {
+  GOOD: 'good',
+  'GOOD with notes': 'good',
+  DAMAGED: 'damaged',
+  UNCHECKED: 'unchecked',
+  'CHANGED WHILE READ': 'changed',
+  FOREIGN: 'foreign',
+};

@@ -160,3 +160,11 @@ export function listVoterIds(members: readonly Member[]): bigint[] {
 export function hasPlaceholderMember({ members }: SchemaState): boolean {
   return members.length === 1 && members[0]!.peerUrls[0] === 'http://use-flag--force-new-cluster:2080';
 }
+
+export const UNNAMED_PREFIX = 'unnamed-';
+
+/** Returns whether a restore has made up the name. etcd replaces it at its start. */
+export const isUnnamed = ({ name }: Pick<Member, 'name'>): boolean => name.startsWith(UNNAMED_PREFIX);
+
+export const mayHaveName = (member: Pick<Member, 'name'>, name: string): boolean =>
+  member.name === name || isUnnamed(member);

@@ -1,7 +1,10 @@
 /** Reads the options that select the etcd of a host, and takes connection settings from it. */
 import { basename } from 'node:path';
+import type { EndpointOptions } from '../client/with-client.ts';
 import type { Context } from '../context.ts';
 import { ToolError, UsageError } from '../errors.ts';
+import { type ConnectionOptions, readConnection } from '../ui/connection-flags.ts';
+import type { RunOptions } from '../ui/options.ts';
 import type { hostConnectionOf } from './certificates.ts';
 import type { MachineFacts } from './machine.ts';
 import type { HostOptions } from './find.ts';
@@ -90,4 +93,49 @@ export function environmentForHost(environment: Environment, { certFile }: HostC
   const files = hasTarget && certFile !== undefined ? ['ETCDCTL_CACERT', 'ETCDCTL_CERT', 'ETCDCTL_KEY'] : [];
   const dropped = [...targets, ...files, 'ETCDCTL_WRITE_OUT'];
   return Object.fromEntries(Object.entries(environment).filter(([name]) => !dropped.includes(name)));
+}
+
+/**
+ * Like {@link readConnection}, but takes the missing settings from the host's etcd, and reports that. Returns undefined
+ * if there is no endpoint and no such etcd. An option that selects the host comes before `ETCDCTL_ENDPOINTS`.
+ */
+export async function readConnectionOrHost(
+  options: ConnectionOptions & OptionalHostOptions,
+  { notice, environment }: Pick<Context, 'notice' | 'environment'>,
+): Promise<EndpointOptions | undefined> {
+  const { endpoints: listed = [], host } = options;
+  const isSelected = host === true || options.root !== undefined || options.installation !== undefined;
+  const isAsked = listed.length > 0;
+  // An unset variable of a script must not select another cluster.
+  if (isAsked && listed.every((url) => url === ''))
+    throw new UsageError('usage.arguments', `${flagText('endpoints')} is empty`);
+  const asked = readConnection(options, environment);
+  if (asked && (isAsked ? !host : !isSelected)) return asked;
+  const own = await readHostConnection(options, environment, { needsEndpoint: !isAsked }).catch(
+    (error: unknown) => {
+      if (isSelected || !(error instanceof ToolError) || error.code !== 'host.none') throw error;
+    },
+  );
+  if (!own) return undefined;
+  const login = own.certFile === undefined ? '' : ` with ${own.certFile}`;
+  if (!isAsked) notice?.(`using ${own.endpoint}${login}, from ${own.source}`, 'routine');
+  const endpoints = isAsked ? listed : [own.endpoint];
+  const given = readConnection({ ...options, endpoints }, environmentForHost(environment, own))!;
+  const { certFile, keyFile } = given.certFile === undefined && given.keyFile === undefined ? own : given;
+  return {
+    ...given,
+    certFile,
+    keyFile,
+    caFile: given.caFile ?? own.caFile,
+    connectTo: own.connectTo,
+    skipsVerify: given.skipsVerify || (!isAsked && own.skipsVerify),
+  };
+}
+
+/** The options for observing this host and its peers. */
+export interface ExamineOptions extends RunOptions, HostOptions {
+  /** Peer URLs to ask besides those in the data and the settings. */
+  peer?: readonly string[] | undefined;
+  /** Milliseconds to wait for each answer of a member: 2 s for `doctor`, otherwise 5 s by default. 0 waits forever. */
+  timeout?: number | undefined;
 }

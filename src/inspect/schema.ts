@@ -1,16 +1,10 @@
 /** Reads the metadata buckets: members, users, alarms and other fields stored alongside the keys. */
 import type { Context } from '../context.ts';
+import type { FindingSink } from '../errors.ts';
 import { readState } from '../replay/state.ts';
 import { schemaRows } from '../store/backend/stored-rows.ts';
 import type { Row } from '../store/schema/rows.ts';
 import { decodeSchema, type SchemaState } from '../store/schema/state.ts';
-import type { DamageOptions, Filled, RunOptions } from '../ui/options.ts';
-
-/** The options of the functions that list members, alarms and metadata. */
-export interface SchemaOptions extends RunOptions, DamageOptions {
-  /** WAL directory, if it is outside the data directory. */
-  walDir?: string | undefined;
-}
 
 export interface StoredSchema {
   state: SchemaState;
@@ -22,7 +16,7 @@ export interface StoredSchema {
 
 export async function readSchema(
   path: string,
-  { walDir, onFinding: report }: Filled<SchemaOptions, 'onFinding'>,
+  { walDir, onFinding: report }: { walDir?: string | undefined; onFinding: FindingSink },
   context: Context,
 ): Promise<StoredSchema> {
   return await readState(path, { walDir, report, takesNewest: true }, context, async (state) => {

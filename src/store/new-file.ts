@@ -206,3 +206,12 @@ export function readBackMismatch(path: string, code: ErrorCode = 'defrag.failed'
     hint: HARDWARE_HINT,
   });
 }
+
+/** Copies a file byte for byte, syncs it and verifies it. */
+export async function copyFile(disk: Disk, from: string, to: string, pacer: Pacer): Promise<void> {
+  using source = openFile(from);
+  await createFile(disk, to, async (file) => {
+    const copied = await fillWithCopy(file, source, source.size, pacer);
+    await verifyWrittenCopy(file, copied, pacer);
+  });
+}

@@ -2,10 +2,8 @@
 import { assertExactLogin, userOf } from '../client/user.ts';
 import type { EndpointOptions } from '../client/with-client.ts';
 import type { Context } from '../context.ts';
-import { ToolError, UsageError } from '../errors.ts';
+import { UsageError } from '../errors.ts';
 import { assertNoLogin } from '../format/urls.ts';
-import { flagText } from './flags.ts';
-import { environmentForHost, type OptionalHostOptions, readHostConnection } from '../host/options.ts';
 
 /** The options for connecting to a running server, named as in etcdctl. */
 export interface ConnectionOptions {
@@ -58,41 +56,4 @@ export function onlyMember(server: EndpointOptions | undefined): EndpointOptions
   const endpoints = [server.endpoint, ...server.fallbacks].join(' ');
   const text = `snapshot must be requested to one selected node, not multiple [${endpoints}]`;
   throw new UsageError('usage.arguments', text);
-}
-
-/**
- * Like {@link readConnection}, but takes the missing settings from the host's etcd, and reports that. Returns undefined
- * if there is no endpoint and no such etcd. An option that selects the host comes before `ETCDCTL_ENDPOINTS`.
- */
-export async function readConnectionOrHost(
-  options: ConnectionOptions & OptionalHostOptions,
-  { notice, environment }: Pick<Context, 'notice' | 'environment'>,
-): Promise<EndpointOptions | undefined> {
-  const { endpoints: listed = [], host } = options;
-  const isSelected = host === true || options.root !== undefined || options.installation !== undefined;
-  const isAsked = listed.length > 0;
-  // An unset variable of a script must not select another cluster.
-  if (isAsked && listed.every((url) => url === ''))
-    throw new UsageError('usage.arguments', `${flagText('endpoints')} is empty`);
-  const asked = readConnection(options, environment);
-  if (asked && (isAsked ? !host : !isSelected)) return asked;
-  const own = await readHostConnection(options, environment, { needsEndpoint: !isAsked }).catch(
-    (error: unknown) => {
-      if (isSelected || !(error instanceof ToolError) || error.code !== 'host.none') throw error;
-    },
-  );
-  if (!own) return undefined;
-  const login = own.certFile === undefined ? '' : ` with ${own.certFile}`;
-  if (!isAsked) notice?.(`using ${own.endpoint}${login}, from ${own.source}`, 'routine');
-  const endpoints = isAsked ? listed : [own.endpoint];
-  const given = readConnection({ ...options, endpoints }, environmentForHost(environment, own))!;
-  const { certFile, keyFile } = given.certFile === undefined && given.keyFile === undefined ? own : given;
-  return {
-    ...given,
-    certFile,
-    keyFile,
-    caFile: given.caFile ?? own.caFile,
-    connectTo: own.connectTo,
-    skipsVerify: given.skipsVerify || (!isAsked && own.skipsVerify),
-  };
 }

@@ -134,6 +134,12 @@ export interface Defined<Parameters extends unknown[], Returned> extends Command
   readonly call: (...parameters: Parameters) => Returned;
 }
 
+/** A command from which others may be built. */
+export interface Callable<Op extends Operation> {
+  /** Runs the library function within another operation, whose context follows the options. */
+  readonly callWithin: (...parameters: Parameters<Op>) => Promise<Result<Op>>;
+}
+
 const QUIET = {
   quiet: { kind: 'boolean', isCommandOnly: true, text: 'Print only failures and warnings' },
 } as const;
@@ -148,7 +154,7 @@ export function defineOperation<const F extends Flags, Op extends Operation>(
   definition: OperationDefinition<F, Op> &
     Agreement<NoInfer<F>, Options<NoInfer<Op>>> &
     HasWarnings<Result<NoInfer<Op>>>,
-): Defined<LibraryParameters<F, Op>, Promise<Result<Op>>> {
+): Defined<LibraryParameters<F, Op>, Promise<Result<Op>>> & Callable<Op> {
   const command = defineCommand<F>({
     ...definition,
     flags: { ...selectNamedFlags(definition.flags), ...QUIET },
@@ -169,7 +175,14 @@ export function defineOperation<const F extends Flags, Op extends Operation>(
       return finish(definition.run ? await definition.run(call, { perform, print }) : print(await perform()));
     },
   });
-  return { ...command, call: (...parameters) => callLibrary(definition, parameters) };
+  return {
+    ...command,
+    call: (...parameters) => callLibrary(definition, parameters),
+    async callWithin(...parameters): Promise<Result<Op>> {
+      const operation = await definition.load();
+      return (await operation(...parameters)) as Result<Op>;
+    },
+  };
 }
 
 /** Defines a command that prints items while it reads. Its library function yields them, and keeps the input open meanwhile. */

@@ -68,21 +68,6 @@ export const CONNECTION_FLAGS = {
   'dial-timeout': { kind: 'duration', default: '5s', text: 'Wait this long for a connection' },
 } as const satisfies Flags;
 
-/** Flags that select the etcd of a host. */
-export const HOST_FLAGS = {
-  root: { kind: 'text', text: "Read the host's files below this directory (env ETCDKIT_ROOT)" },
-  installation: {
-    kind: 'text',
-    text: 'Select one of several etcds, by kind, path, container or Compose service',
-  },
-} as const satisfies Flags;
-
-/** The same for commands that write to a cluster. They use the host only on request. */
-export const OPTIONAL_HOST_FLAGS = {
-  host: { kind: 'boolean', text: "Take the endpoint and the TLS files from this host's etcd" },
-  ...HOST_FLAGS,
-} as const satisfies Flags;
-
 /** Flag definitions that several commands reuse. Each command picks the ones that it accepts. */
 export const SHARED_FLAGS = {
   rev: { kind: 'integer', min: 0, default: '0', text: 'Read at this revision; 0 is the latest' },
@@ -132,12 +117,6 @@ export const SHARED_FLAGS = {
   },
   under: { kind: 'text', text: 'Select only keys with this prefix' },
   namespace: { kind: 'text', short: 'n', text: 'Select only objects in this namespace' },
-  selector: { kind: 'text', short: 'l', text: 'Select objects by their labels, such as app=web,tier!=cache' },
-  'all-namespaces': {
-    kind: 'boolean',
-    short: 'A',
-    text: 'Select objects in all namespaces, even with --namespace',
-  },
   'registry-prefix': {
     kind: 'text',
     text: "Read objects under this prefix, the API server's --etcd-prefix (default: detected)",
@@ -146,6 +125,4 @@ export const SHARED_FLAGS = {
   'from-key': { kind: 'boolean', text: 'Select this key and all keys after it in byte order' },
   limit: { kind: 'integer', min: 0, default: '0', text: 'Print at most this many results; 0 means no limit' },
   hex: { kind: 'boolean', isCommandOnly: true, text: 'Print bytes and ids in hex, as etcdctl does' },
-  'from-rev': { kind: 'integer', min: 0, text: 'Start at this revision (default: the oldest retained)' },
-  'to-rev': { kind: 'integer', min: 0, text: 'End at this revision (default: the latest)' },
 } as const satisfies Flags;

@@ -20,21 +20,6 @@ export interface Style {
 /** The environment variable for scripts that cannot add a flag. */
 export const COMPAT_VARIABLE = 'ETCDKIT_COMPAT';
 
-interface EtcdutlTraits {
-  /** Whether tables have box-drawing borders instead of ASCII ones. */
-  hasBoxBorders: boolean;
-  /** Whether `snapshot status` counts the records of all buckets as keys, and omits the storage version. */
-  countsAllRecords: boolean;
-  /** Whether `snapshot restore` requires `--data-dir`. */
-  requiresDataDir: boolean;
-}
-
-export const ETCDUTL_TRAITS: Record<SupportedVersion, EtcdutlTraits> = {
-  '3.5': { hasBoxBorders: false, countsAllRecords: true, requiresDataDir: true },
-  '3.6': { hasBoxBorders: false, countsAllRecords: false, requiresDataDir: false },
-  '3.7': { hasBoxBorders: true, countsAllRecords: false, requiresDataDir: false },
-};
-
 /** Version of etcdctl that `ctl` matches, and of etcdutl if none is chosen. Scripts depend on its output. */
 export const TOOLS_VERSION: SupportedVersion = '3.6';
 

@@ -20,7 +20,7 @@ export const FAILURE = 'FailureJson';
 
 const config = {
   ...DEFAULT_CONFIG,
-  path: join(projectRoot(), 'src/{index,cli/failure,commands/{runbook,version}/command}.ts'),
+  path: join(projectRoot(), 'src/{index,cli/failure,commands/runbook/command,ui/print/version}.ts'),
   tsconfig: join(projectRoot(), 'tsconfig.json'),
   skipTypeCheck: true,
   encodeRefs: false,

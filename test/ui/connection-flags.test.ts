@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { readConnection, readConnectionOrHost } from '../../src/ui/connection-flags.ts';
+import { readConnectionOrHost } from '../../src/host/options.ts';
+import { readConnection } from '../../src/ui/connection-flags.ts';
 
 test('refuses a login whose bytes Node has replaced', () => {
   const loginOf = (user: string): unknown =>

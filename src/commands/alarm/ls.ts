@@ -3,7 +3,8 @@ import type { Context } from '../../context.ts';
 import { formatId } from '../../format/ids.ts';
 import { ALARM_NAMES } from '../../format/proto/rpcpb.ts';
 import type { WithItems } from '../../ui/operation.ts';
-import { readSchema, type SchemaOptions } from '../../inspect/schema.ts';
+import { readSchema } from '../../inspect/schema.ts';
+import type { SchemaOptions } from '../../ui/state-options.ts';
 
 /** An active alarm. */
 export interface AlarmLsItem {

@@ -3,8 +3,9 @@ import { encodeString } from '../../base/text/go-text.ts';
 import type { Context } from '../../context.ts';
 import type { Filled, Warned } from '../../ui/options.ts';
 import { shownText } from '../../base/text/shown-text.ts';
-import { readSchema, type SchemaOptions } from '../../inspect/schema.ts';
+import { readSchema } from '../../inspect/schema.ts';
 import { TYPE_NAMES } from '../../inspect/permission-text.ts';
+import type { SchemaOptions } from '../../ui/state-options.ts';
 
 /** The options of `authLs`. */
 export interface AuthLsOptions extends SchemaOptions {

@@ -41,9 +41,9 @@ import {
 import { listMissingPaths, readIncludedFiles } from './included.ts';
 import { packBackup } from './packing.ts';
 import { planRetention } from './retention.ts';
-import { type ConnectionOptions, readConnectionOrHost } from '../../ui/connection-flags.ts';
+import type { ConnectionOptions } from '../../ui/connection-flags.ts';
 import { flagText } from '../../ui/flags.ts';
-import { type HostOptions, readHostOptions } from '../../host/options.ts';
+import { type HostOptions, readConnectionOrHost, readHostOptions } from '../../host/options.ts';
 import type { RunOptions } from '../../ui/options.ts';
 import { streamBackup } from '../../output/fetch.ts';
 

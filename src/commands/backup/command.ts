@@ -1,12 +1,13 @@
 /** The `backup` command. */
 import type { ToolError } from '../../errors.ts';
+import { HOST_FLAGS } from '../../host/flags.ts';
 import { operandDirectory } from '../../input/operand.ts';
 import type { CommandCall } from '../../ui/command.ts';
 import type { Flags } from '../../ui/flags.ts';
 import { type CommandSteps, defineOperation } from '../../ui/operation.ts';
 import { writeNotice, writeReport } from '../../ui/output.ts';
 import { formatOrMetrics, METRICS_FLAGS, metricsText } from '../../ui/print/metrics.ts';
-import { CONNECTION_FLAGS, HOST_FLAGS } from '../../ui/shared-flags.ts';
+import { CONNECTION_FLAGS } from '../../ui/shared-flags.ts';
 import type { BackupOptions, BackupResult } from './backup.ts';
 import { backupGauges, backupText } from './print.ts';
 

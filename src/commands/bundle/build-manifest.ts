@@ -14,7 +14,7 @@ import { checkFacts, hashFacts } from '../../check/manifest-facts.ts';
 import type { VerifyReport } from '../../check/report.ts';
 import { listVerifyWarnings } from '../../check/verdict-text.ts';
 import { verify } from '../../check/verify.ts';
-import { CorruptError, ToolError } from '../../errors.ts';
+import { CorruptError, ignoreDamage, ToolError } from '../../errors.ts';
 import { listSegments } from '../../format/wal/reader.ts';
 import type { Context } from '../../context.ts';
 import type { OpenedInput } from '../../input/input.ts';
@@ -41,7 +41,7 @@ import { type InputPaths, recognise } from '../../datadir/paths.ts';
 import { readSchemaLeniently } from '../../datadir/schema-reader.ts';
 import { ignoreDataError, isDataError } from '../../replay/base.ts';
 import { type SchemaState, schemaVersionOf } from '../../store/schema/state.ts';
-import { hashkv } from '../hashkv/hashkv.ts';
+import { hashkvCommand } from '../hashkv/command.ts';
 
 export interface ManifestOptions {
   path: string;
@@ -265,7 +265,12 @@ async function computeHash(
 ): Promise<BundleHash | undefined> {
   try {
     // A wrong SHA-256 is already in `damage`.
-    const { hash, hashRevision, compactRevision } = await hashkv(database, { onFinding: () => {} }, context);
+    const options = { onFinding: ignoreDamage };
+    const { hash, hashRevision, compactRevision } = await hashkvCommand.callWithin(
+      database,
+      options,
+      context,
+    );
     return { hash, revision: hashRevision, compactRevision };
   } catch (error) {
     if (damage.length > 0 && isDataError(error)) return undefined;

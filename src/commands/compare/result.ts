@@ -1,9 +1,9 @@
 /** The result of `compare`, and its construction from the compared members. */
+import { INPUT_VERDICTS, type InputVerdict } from '../../check/outcome.ts';
 import type { InputKind } from '../../datadir/paths.ts';
 import { formatId } from '../../format/ids.ts';
 import { keyText } from '../../base/text/key-text.ts';
 import { type FindingJson, findingJson } from '../../ui/report-entry.ts';
-import { INPUT_VERDICTS, type InputVerdict } from '../verify/result.ts';
 import type { Warned } from '../../ui/options.ts';
 import type { Agreement } from './agreement.ts';
 import type { Conflict } from './conflicts.ts';

@@ -23,10 +23,10 @@ import { assertStopped } from '../../datadir/assert-stopped.ts';
 import { readMemberFingerprint } from '../../datadir/fingerprint.ts';
 import type { EngineName } from '../../store/backend/engine-name.ts';
 import { changedWhileRead } from '../../store/database.ts';
+import { copyFile } from '../../store/new-file.ts';
 import { rewrite } from '../../store/rewrite.ts';
 import { assertAbsent, assertOutside } from '../../output/path.ts';
 import type { RunOptions, Warned } from '../../ui/options.ts';
-import { copyFile } from '../restore/database.ts';
 import { assertFree } from '../../output/member-target.ts';
 import {
   type DatabaseTarget,

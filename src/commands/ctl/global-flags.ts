@@ -1,6 +1,7 @@
 /** The global flags of etcdctl 3.6, and their `ETCDCTL_*` variables. */
+import { OPTIONAL_HOST_FLAGS } from '../../host/flags.ts';
 import { type Flags, flagText } from '../../ui/flags.ts';
-import { CONNECTION_FLAGS, GLOBAL_FLAGS, OPTIONAL_HOST_FLAGS, SHARED_FLAGS } from '../../ui/shared-flags.ts';
+import { CONNECTION_FLAGS, GLOBAL_FLAGS, SHARED_FLAGS } from '../../ui/shared-flags.ts';
 import { CtlError } from './exit.ts';
 
 export const CTL_FLAGS = {

@@ -2,7 +2,8 @@
 import { type Bucket, bucketsIn } from '../../format/bolt/file.ts';
 import type { Context } from '../../context.ts';
 import type { WithItems } from '../../ui/operation.ts';
-import { type DbOptions, readDatabase } from '../../inspect/pages/reading.ts';
+import { readDatabase } from '../../inspect/pages/reading.ts';
+import type { DbOptions } from './options.ts';
 
 /** Passes on each top-level bucket, in name order. */
 export async function listBuckets(

@@ -2,7 +2,8 @@
 import type { Context } from '../../context.ts';
 import { checkMetas } from '../../format/bolt/meta.ts';
 import type { Filled, Warned } from '../../ui/options.ts';
-import { type DbOptions, readDatabase } from '../../inspect/pages/reading.ts';
+import { readDatabase } from '../../inspect/pages/reading.ts';
+import type { DbOptions } from './options.ts';
 
 /** The meta page of the newest transaction. */
 export interface DbInfoResult extends Warned {

@@ -5,7 +5,8 @@ import type { Context } from '../../context.ts';
 import type { WithItems } from '../../ui/operation.ts';
 import { type DecodedRow, decodeRow, rawRow } from './decoded-row.ts';
 import { findBucket } from './lookup.ts';
-import { type DbOptions, readDatabase } from '../../inspect/pages/reading.ts';
+import { readDatabase } from '../../inspect/pages/reading.ts';
+import type { DbOptions } from './options.ts';
 
 /** The options of `dbIterateBucket`. */
 export interface DbIterateBucketOptions extends DbOptions {

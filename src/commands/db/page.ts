@@ -7,8 +7,9 @@ import { flagText } from '../../ui/flags.ts';
 import type { WithItems } from '../../ui/operation.ts';
 import type { ByteFormat } from './byte-format.ts';
 import { type ExplainedPage, explainPage } from './explain.ts';
+import type { DbOptions } from './options.ts';
 import { nextPage } from './pages.ts';
-import { assertPages, type DbOptions, readDatabase, type Reading } from '../../inspect/pages/reading.ts';
+import { assertPages, readDatabase, type Reading } from '../../inspect/pages/reading.ts';
 import { isNeeded, type PageKind, type PageSurvey, surveyPages } from '../../inspect/pages/survey.ts';
 
 /** A readable page, or the error and kind of an unreadable one. */

@@ -3,8 +3,9 @@ import { pageTypeName } from '../../format/bolt/layout.ts';
 import { RawPages } from '../../format/bolt/raw-pages.ts';
 import type { Context } from '../../context.ts';
 import type { WithItems } from '../../ui/operation.ts';
-import { type DbOptions, readDatabase } from '../../inspect/pages/reading.ts';
+import { readDatabase } from '../../inspect/pages/reading.ts';
 import { type PageKind, type PageSurvey, surveyPages } from '../../inspect/pages/survey.ts';
+import type { DbOptions } from './options.ts';
 
 /** The header of a page, and its use. */
 export interface DbPagesItem {

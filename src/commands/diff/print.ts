@@ -1,6 +1,7 @@
 /** Prints a diff: the changed keys, or counts by group if there are many. */
 import { escapeControls } from '../../base/text/go-text.ts';
 import { withCommas } from '../../base/text/humanize.ts';
+import type { ComparedState, DiffReport, KeyDifference } from '../../inspect/diff/states.ts';
 import type { CommandCall } from '../../ui/command.ts';
 import type { ExitStatus } from '../../ui/exit.ts';
 import { keyText } from '../../base/text/key-text.ts';
@@ -15,7 +16,6 @@ import { chooseGrouping, type GroupingOptions, groupsObjects } from '../../inspe
 import { COLOURS, leaseText, SIGNS, valueChangeCell, valueChangeText } from '../../ui/print/value-changes.ts';
 import { toLeaseId } from '../../inspect/keys/stored-key.ts';
 import { describeAuthChange, type DiffAuthChange } from '../../inspect/diff/auth.ts';
-import type { ComparedState, DiffReport, KeyDifference } from './diff.ts';
 import { type ChangeCounts, CHANGES, GroupCounts, countChanges } from '../../inspect/diff/group-counts.ts';
 import { type DiffGroup, type DiffResult, toDiffItem } from './result.ts';
 

@@ -1,11 +1,11 @@
 /** The JSON of `diff`. */
+import type { KeyDifference } from '../../inspect/diff/states.ts';
 import type { KeyEntry } from '../../store/mvcc/key-entry.ts';
 import { type KeyJson, keyJson } from '../../base/text/key-text.ts';
 import { toLeaseId } from '../../inspect/keys/stored-key.ts';
 import { type ValueChangeJson, valueChangesJson } from '../../ui/value-change-json.ts';
 import type { Warned } from '../../ui/options.ts';
 import type { DiffAuthChange } from '../../inspect/diff/auth.ts';
-import type { KeyDifference } from './diff.ts';
 
 /** A key that exists in only one state, or whose value or lease differs. */
 export interface DiffItem extends KeyJson {

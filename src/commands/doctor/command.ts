@@ -1,16 +1,8 @@
 /** The `doctor` command. */
+import { GATHER_FLAGS } from '../../host/flags.ts';
 import type { Flags } from '../../ui/flags.ts';
 import { defineOperation } from '../../ui/operation.ts';
-import { HOST_FLAGS } from '../../ui/shared-flags.ts';
 import { doctorText } from './print.ts';
-
-/** The flags with which `doctor` and `member replace` gather their facts. */
-export const GATHER_FLAGS = {
-  ...HOST_FLAGS,
-  peer: { kind: 'list', text: 'Also ask the member at this peer URL; may be repeated' },
-  compare: { kind: 'boolean', text: 'Compare the hashes of the members, if the quorum can spare one' },
-  timeout: { kind: 'duration', text: 'Wait this long for each answer of a member (default: 2s)' },
-} as const satisfies Flags;
 
 const FLAGS = {
   ...GATHER_FLAGS,

@@ -1,15 +1,7 @@
 /** The options and the result of `doctor`. The types of the library include this file, so it must not import the schema of the facts. */
 import type { CauseId } from '../../host/doctor/causes.ts';
-import type { HostOptions } from '../../host/options.ts';
-import type { RunOptions, Warned } from '../../ui/options.ts';
-
-/** The options for observing this host and its peers. */
-export interface ExamineOptions extends RunOptions, HostOptions {
-  /** Peer URLs to ask besides those in the data and the settings. */
-  peer?: readonly string[] | undefined;
-  /** Milliseconds to wait for each answer of a member: 2 s for `doctor`, otherwise 5 s by default. 0 waits forever. */
-  timeout?: number | undefined;
-}
+import type { ExamineOptions } from '../../host/options.ts';
+import type { Warned } from '../../ui/options.ts';
 
 /** The options of `doctor`. */
 export interface DoctorOptions extends ExamineOptions {

@@ -36,7 +36,7 @@ import { assertAbsent, assertOutside } from '../../output/path.ts';
 import type { RunOptions, Warned } from '../../ui/options.ts';
 import { readUntil } from '../../ui/until.ts';
 import type { RestoreOptions } from '../restore/request.ts';
-import { restoreSnapshot } from '../restore/restore.ts';
+import { restoreCommand } from '../restore/command.ts';
 import { listDrillLimits } from './limits.ts';
 
 const DIGEST_NOTES: Partial<Record<string, string>> = {
@@ -104,7 +104,8 @@ export async function drill(operand: string, options: DrillOptions, context: Con
   const { output, etcd, startTimeout = START_TIMEOUT_MS } = options;
   if (etcd === '')
     throw new UsageError('usage', '--etcd must not be empty', { hint: 'pass the path of an etcd program' });
-  const until = readUntil(options, context.notice);
+  // An invalid point fails before any work.
+  const until = readUntil(options);
   const { encryptionConfig } = options;
   const keys =
     encryptionConfig === undefined
@@ -123,9 +124,9 @@ export async function drill(operand: string, options: DrillOptions, context: Con
   const dataDir = output ?? join(scratch!.path, MEMBER_NAME);
   const initialCluster = `${MEMBER_NAME}=${PEER_URL}`;
 
-  const target = { name: MEMBER_NAME, dataDir, peerUrls: PEER_URL };
-  const restoring = { ...options, until, target, initialCluster, bump: 0, disablesAuth: true };
-  const [restored, restoreMs] = await timed(() => restoreSnapshot(path, restoring, context));
+  const member = { name: MEMBER_NAME, dataDir, initialCluster };
+  const restoring = { ...options, ...member, bumpRevision: 0, fromCommand: { isTrial: true } };
+  const [restored, restoreMs] = await timed(() => restoreCommand.callWithin(path, restoring, context));
   using __ = onDispose(() => signal?.aborted && removeTree(context.disk, dataDir));
   const database = memberDatabasePath(join(dataDir, 'member'));
   const kubernetes = keys ? await decryptObjects(database, keys, context) : restored.kubernetes;

@@ -11,6 +11,7 @@ import { sh, type ShellText } from '../../base/text/shell.ts';
 import { Pacer } from '../../base/work/pacer.ts';
 import { recoverCommand, restoreCommand } from '../../check/advice.ts';
 import { checkSize } from '../../check/database.ts';
+import { assertSchema } from '../../check/small-buckets.ts';
 import { CorruptError, type ErrorCode, RefusedError, throwDamage, UsageError } from '../../errors.ts';
 import { TRAILER_SIZE } from '../../format/backup/trailer.ts';
 import { SNAP_DIRECTORY } from '../../format/datadir.ts';
@@ -56,7 +57,6 @@ import {
 import { OutputFile } from '../../output/file.ts';
 import { detectOutputForm } from '../../output/name.ts';
 import { describeLosses } from '../../recovery/recover-summary.ts';
-import { assertSchema } from '../restore/source.ts';
 import { writeBackup } from '../../output/write-backup.ts';
 import { keyText } from '../../base/text/key-text.ts';
 import type { RunOptions, Warned } from '../../ui/options.ts';

@@ -1,7 +1,8 @@
 /** Explains an empty selection: whether its objects were deleted, and which command leads to them. */
 import { argument, sh, type ShellText } from '../../base/text/shell.ts';
 import { type Deletion, findDeletion } from '../../replay/deletion.ts';
-import type { KubeObjects, KubeOptions } from '../../inspect/kube/objects.ts';
+import type { KubeObjects } from '../../inspect/kube/objects.ts';
+import type { KubeOptions } from './input.ts';
 import { decodingFlags, type Selection } from './selection.ts';
 
 /** The placeholder for a backup from before a deletion. */

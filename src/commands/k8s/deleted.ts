@@ -17,8 +17,8 @@ import {
   planIncidents,
   readTimeMs,
 } from './incidents.ts';
+import { readObjects } from './input.ts';
 import { type Comparison, compareWithNewer, type MissingOptions, withoutNewer } from './missing-keys.ts';
-import { readObjects } from '../../inspect/kube/objects.ts';
 import { decodingFlags, formatFlags, Selection, type SelectionOptions } from './selection.ts';
 
 /** The options of `k8sDeleted`. */

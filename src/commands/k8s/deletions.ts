@@ -12,8 +12,9 @@ import { type DatedRevision, isLeaseKey, KubeClock, lastChangeTime } from '../..
 import { eachRecord } from '../../store/mvcc/records.ts';
 import { reasonToLeaveOut } from './apply-ready.ts';
 import type { DeletedObject } from './incidents.ts';
+import type { KubeOptions } from './input.ts';
 import { type Comparison, isContainer } from './missing-keys.ts';
-import type { KubeObjects, KubeOptions, StoredObject } from '../../inspect/kube/objects.ts';
+import type { KubeObjects, StoredObject } from '../../inspect/kube/objects.ts';
 import type { Selection } from './selection.ts';
 
 /** The cluster deletes these all the time, so they are listed only by name. */

@@ -6,8 +6,12 @@ export const SELECTION_FLAGS = {
   kind: { kind: 'text', position: 1, text: 'Select these kinds' },
   name: { kind: 'text', position: 2, text: 'Select the objects with this name' },
   namespace: SHARED_FLAGS.namespace,
-  'all-namespaces': SHARED_FLAGS['all-namespaces'],
-  selector: SHARED_FLAGS.selector,
+  'all-namespaces': {
+    kind: 'boolean',
+    short: 'A',
+    text: 'Select objects in all namespaces, even with --namespace',
+  },
+  selector: { kind: 'text', short: 'l', text: 'Select objects by their labels, such as app=web,tier!=cache' },
 } as const satisfies Flags;
 
 export const SELECTION_HELP =

@@ -9,7 +9,8 @@ import { toLeaseId } from '../../inspect/keys/stored-key.ts';
 import { type Deletions, findDeletions } from './absence.ts';
 import { OLDER_BACKUP_STEP } from './absent-print.ts';
 import { type Catalog, readCatalog } from './catalog.ts';
-import { type KubeObjects, readObjects, type StoredObject } from '../../inspect/kube/objects.ts';
+import type { KubeObjects, StoredObject } from '../../inspect/kube/objects.ts';
+import { readObjects } from './input.ts';
 import { Selection, type SelectionOptions } from './selection.ts';
 import { servedObject } from './served.ts';
 

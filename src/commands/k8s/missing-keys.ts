@@ -5,12 +5,8 @@ import type { JsonObject } from '../../format/proto/json-ids.ts';
 import { deleteRequestTime } from '../../replay/deletion.ts';
 import { DEFINITIONS_FOLDER } from './catalog.ts';
 import type { DeletedKey } from './deleted-keys.ts';
-import {
-  type KubeObjects,
-  type KubeOptions,
-  readObjects,
-  type StoredObject,
-} from '../../inspect/kube/objects.ts';
+import type { KubeObjects, StoredObject } from '../../inspect/kube/objects.ts';
+import { type KubeOptions, readObjects } from './input.ts';
 
 export const NAMESPACES_FOLDER = 'namespaces/';
 export const VOLUMES_FOLDER = 'persistentvolumes/';

@@ -6,7 +6,8 @@ import { qualifiedName } from '../../format/kube/resources.ts';
 import { parseSelector } from '../../format/kube/selector.ts';
 import type { JsonObject } from '../../format/proto/json-ids.ts';
 import type { Catalog } from './catalog.ts';
-import type { KubeObjects, KubeOptions } from '../../inspect/kube/objects.ts';
+import type { KubeObjects } from '../../inspect/kube/objects.ts';
+import type { KubeOptions } from './input.ts';
 import { resolveResources } from './resource-words.ts';
 
 /** The options that select Kubernetes objects. */

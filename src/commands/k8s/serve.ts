@@ -6,7 +6,7 @@ import type { RevisionOptions } from '../../ui/state-options.ts';
 import { listenForApi } from './api/listener.ts';
 import { KubeApi } from './api/router.ts';
 import { readCatalog } from './catalog.ts';
-import { type KubeOptions, readObjects } from '../../inspect/kube/objects.ts';
+import { type KubeOptions, readObjects } from './input.ts';
 
 /** The options of `k8sServe`. `onFinding` applies until the server is stopped. */
 export interface K8sServeOptions extends KubeOptions, RevisionOptions {}

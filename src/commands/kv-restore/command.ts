@@ -1,12 +1,13 @@
 /** The `kv restore` command. */
 import { argument, joinedOption, option, sh, type ShellText, withOperands } from '../../base/text/shell.ts';
+import { OPTIONAL_HOST_FLAGS } from '../../host/flags.ts';
 import { isLocalDirectory } from '../../input/operand.ts';
 import type { CommandCall } from '../../ui/command.ts';
 import { type Flags, flagText } from '../../ui/flags.ts';
 import { defineOperation } from '../../ui/operation.ts';
 import { writeReport } from '../../ui/output.ts';
 import { chooseFormat } from '../../ui/print/printer.ts';
-import { CONNECTION_FLAGS, OPTIONAL_HOST_FLAGS, SHARED_FLAGS } from '../../ui/shared-flags.ts';
+import { CONNECTION_FLAGS, SHARED_FLAGS } from '../../ui/shared-flags.ts';
 import { dryRunText, type NextRun, outcomeText, previewText } from './print.ts';
 import type { KvRestoreResult } from './types.ts';
 

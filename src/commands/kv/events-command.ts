@@ -5,6 +5,7 @@ import { chooseFormat } from '../../ui/print/printer.ts';
 import { GLOBAL_FLAGS, SHARED_FLAGS } from '../../ui/shared-flags.ts';
 import { EVENT_PRINTERS } from './events-print.ts';
 import { type StoredKey, toStoredKey } from '../../inspect/keys/stored-key.ts';
+import { REVISION_RANGE_FLAGS } from './flags.ts';
 
 /** One change of a key. */
 export interface KeyEvent {
@@ -19,8 +20,7 @@ export interface KeyEvent {
 const FLAGS = {
   key: { kind: 'text', position: 1, text: 'Select this key' },
   'range-end': { kind: 'text', position: 2, text: 'End the range before this key' },
-  'from-rev': SHARED_FLAGS['from-rev'],
-  'to-rev': SHARED_FLAGS['to-rev'],
+  ...REVISION_RANGE_FLAGS,
   prefix: SHARED_FLAGS.prefix,
   'from-key': SHARED_FLAGS['from-key'],
   'wal-dir': SHARED_FLAGS['wal-dir'],

@@ -21,6 +21,7 @@ import { type RangeOptions, selectRange } from '../../ui/key-range.ts';
 import type { ItemOptions } from '../../ui/options.ts';
 import type { ShownKey } from '../../inspect/keys/shown-key.ts';
 import { type Order, OrderedKeys } from '../../inspect/keys/ordered.ts';
+import type { RangeSummary } from '../../ui/print/key-answer.ts';
 import { readInput, type KeyReadOptions, type RevisionOptions } from '../../ui/state-options.ts';
 import { ValueReader } from '../../inspect/keys/value-reader.ts';
 
@@ -46,14 +47,6 @@ export interface KvGetOptions extends KeyReadOptions, RevisionOptions, RangeOpti
 
 export interface KvGetListing extends KvGetOptions, ItemOptions<ShownKey> {
   printer?: { countOnly: boolean; begin(header: ResponseHeader): void };
-}
-
-/** The end of a range response. */
-export interface RangeSummary {
-  /** Whether the limit has left keys out. */
-  more: boolean;
-  /** Number of keys in the range, ignoring limit and filters. */
-  count: number;
 }
 
 /** Passes on the selected keys. Throws `mvcc.compacted` or `mvcc.future` if the revision is unavailable. */

@@ -2,13 +2,13 @@
 import type { Flags } from '../../ui/flags.ts';
 import { defineListing } from '../../ui/operation.ts';
 import { SHARED_FLAGS } from '../../ui/shared-flags.ts';
+import { REVISION_RANGE_FLAGS } from './flags.ts';
 import { openHistory, toHistoryItem } from './history-print.ts';
 
 const FLAGS = {
   prefix: SHARED_FLAGS.prefix,
   diff: { kind: 'boolean', text: 'Show the changes from the previous version' },
-  'from-rev': SHARED_FLAGS['from-rev'],
-  'to-rev': SHARED_FLAGS['to-rev'],
+  ...REVISION_RANGE_FLAGS,
   rev: {
     kind: 'integer',
     min: 0,

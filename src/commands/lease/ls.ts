@@ -12,7 +12,7 @@ import { LeaseIdSet } from '../../store/schema/lease-ids.ts';
 import type { WithItems } from '../../ui/operation.ts';
 import { shownText } from '../../base/text/shown-text.ts';
 import { OrderedKeys } from '../../inspect/keys/ordered.ts';
-import type { SchemaOptions } from '../../inspect/schema.ts';
+import type { SchemaOptions } from '../../ui/state-options.ts';
 
 /** The options of `leaseLs`. */
 export interface LeaseLsOptions extends SchemaOptions {

@@ -8,7 +8,7 @@ import { Pacer } from '../../base/work/pacer.ts';
 import { MEMBER_DIRECTORY, WAL_DIRECTORY } from '../../format/datadir.ts';
 import { type DataPlace, listMemberPaths } from '../../host/host.ts';
 import type { Context } from '../../context.ts';
-import { copyFile } from '../restore/database.ts';
+import { copyFile } from '../../store/new-file.ts';
 
 /** The end of the name of a copy until it is put in place. A second run replaces it. */
 const COPY_SUFFIX = '.etcdkit-new';

@@ -6,6 +6,7 @@ import { humanizeBytes, joinWithAnd } from '../../base/text/humanize.ts';
 import { describeUnusableKeys, type KubeNeeds } from '../../check/kube-needs.ts';
 import { worstOutcome } from '../../check/outcome.ts';
 import { verify } from '../../check/verify.ts';
+import { mayHaveName } from '../../datadir/membership.ts';
 import { RefusedError } from '../../errors.ts';
 import { MEMBER_DIRECTORY, RANDOM_TOKEN_NAME, WAL_DIRECTORY } from '../../format/datadir.ts';
 import { formatId, isMemberCalled } from '../../format/ids.ts';
@@ -25,9 +26,8 @@ import type { Context } from '../../context.ts';
 import { findMemberDir, memberDatabasePath } from '../../datadir/paths.ts';
 import { DEFAULT_QUOTA } from '../../datadir/start.ts';
 import { type MemberSummary, readMemberSummary } from '../../datadir/summary.ts';
-import { CLOCK_REVISION_MIN } from '../restore/bump.ts';
-import { mayHaveName } from '../restore/cluster.ts';
-import { snapshotStatus } from '../status/status.ts';
+import { CLOCK_REVISION_MIN } from '../../store/mvcc/newest-revision.ts';
+import { statusCommand } from '../status/command.ts';
 import { readSourceRecord, SOURCE_RECORD_NAME, type SourceRecord } from '../../datadir/source-record.ts';
 import { sizeOfEarlierCopy } from './exchange.ts';
 import { refusal } from './local-member.ts';
@@ -95,7 +95,7 @@ export async function readRestoredDirectory(
   if (!isFile(marker)) throw refuse(`${path} may share its token with another restore`, RESTORE_AGAIN);
   // etcd has no checksum that covers the values.
   const { notice: _, ...quiet } = context;
-  const { hash } = await snapshotStatus(memberDatabasePath(memberDir), quiet);
+  const { hash } = await statusCommand.callWithin(memberDatabasePath(memberDir), {}, quiet);
   if (!['', String(hash)].includes(new Root().read(resolve(marker))!))
     throw refuse(`the database in ${path} has changed since the restore`, 'Copy or restore it again.');
   return {

@@ -29,12 +29,12 @@ import {
   stopRecordPath,
 } from '../../host/host.ts';
 import { readMachine } from '../../host/machine.ts';
+import type { ExamineOptions } from '../../host/options.ts';
 import { apiServerOf, parkedPathOf, POD_MANIFEST_NAME } from '../../host/readers/static-pod.ts';
 import { holdService, runServiceCommands, startCommands } from '../../host/service.ts';
 import { listOtherManifests, RESTART_RUNNING_KUBELET } from '../../host/services/pod.ts';
 import type { Context } from '../../context.ts';
 import { type DiagnosisOptions, findDiagnosedHost, readDiagnosisOptions } from '../../host/doctor/examine.ts';
-import type { DoctorOptions } from '../doctor/types.ts';
 import { STOP_VERSION } from '../../host/doctor/gather/stop.ts';
 import { moveDataAside } from './exchange.ts';
 import { makeParents, writeFiles } from './host-files.ts';
@@ -136,7 +136,7 @@ export class LocalMember {
   readonly #context: Context;
   #endMs = Infinity;
 
-  constructor(given: Omit<DoctorOptions, 'facts'>, context: Context) {
+  constructor(given: ExamineOptions & { compare?: boolean | undefined }, context: Context) {
     const options = readDiagnosisOptions(given, TIMEOUT_MS, context);
     this.host = findDiagnosedHost(options);
     const installation = selectorOf({ ...this.host, dataDir: dataDirOf(this.host) });

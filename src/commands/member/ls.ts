@@ -2,7 +2,8 @@
 import type { Context } from '../../context.ts';
 import { formatId } from '../../format/ids.ts';
 import type { WithItems } from '../../ui/operation.ts';
-import { readSchema, type SchemaOptions } from '../../inspect/schema.ts';
+import { readSchema } from '../../inspect/schema.ts';
+import type { SchemaOptions } from '../../ui/state-options.ts';
 
 /** A member of the cluster. */
 export interface MemberLsItem {

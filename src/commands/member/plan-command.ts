@@ -1,10 +1,10 @@
 /** The flags and the dialogue of the commands that change the member of this host. */
+import { GATHER_FLAGS } from '../../host/flags.ts';
 import type { CommandCall } from '../../ui/command.ts';
 import { askToContinue } from './confirm.ts';
 import type { Flags } from '../../ui/flags.ts';
 import { writeError } from '../../ui/output.ts';
 import { wrapped } from '../../ui/print/text.ts';
-import { GATHER_FLAGS } from '../doctor/command.ts';
 import type { MemberChangeOptions } from './types.ts';
 
 const { compare: _, ...LOOK_FLAGS } = GATHER_FLAGS;

@@ -1,6 +1,6 @@
 /** The `member replace` command. */
+import { GATHER_FLAGS } from '../../host/flags.ts';
 import type { Flags } from '../../ui/flags.ts';
-import { GATHER_FLAGS } from '../doctor/command.ts';
 import { defineOperation } from '../../ui/operation.ts';
 import { openDialogue, PLAN_FLAGS } from './plan-command.ts';
 import { replacePlanText, replaceText } from './plan-text.ts';

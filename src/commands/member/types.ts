@@ -2,7 +2,7 @@
  * The options and the results of the operations that change the member of this host. The types of the library include
  * this file, so it must not import the schema of the facts.
  */
-import type { ExamineOptions } from '../doctor/types.ts';
+import type { ExamineOptions } from '../../host/options.ts';
 import type { Warned } from '../../ui/options.ts';
 
 /** A step of a plan. */

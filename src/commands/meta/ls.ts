@@ -9,7 +9,8 @@ import type { SchemaState } from '../../store/schema/state.ts';
 import type { WithItems } from '../../ui/operation.ts';
 import { hexText } from '../../base/text/shown-text.ts';
 import { type ConfStateJson, confStateJson } from '../../ui/raft-json.ts';
-import { readSchema, type SchemaOptions } from '../../inspect/schema.ts';
+import { readSchema } from '../../inspect/schema.ts';
+import type { SchemaOptions } from '../../ui/state-options.ts';
 
 /** A field of the metadata. */
 export interface MetaLsItem {

@@ -7,10 +7,10 @@ import type { VerifyReport } from '../../check/report.ts';
 import { type ErrorCode, ToolError } from '../../errors.ts';
 import type { Context } from '../../context.ts';
 import { openInput, sharingInputs, type OpenedInput } from '../../input/input.ts';
+import type { DiffReport, KeyDifference } from '../../inspect/diff/states.ts';
 import { readOpenedDatabase } from '../../inspect/pages/reading.ts';
 import { surveyPages } from '../../inspect/pages/survey.ts';
 import { mapPages, type PageMap } from './page-map.ts';
-import type { DiffReport, KeyDifference } from '../diff/diff.ts';
 import { GroupCounts, type GroupReport } from '../../inspect/diff/group-counts.ts';
 import { measureOpened, type SpaceReport } from '../../inspect/space/measure.ts';
 import { chooseGrouping, type GroupingOptions } from '../../inspect/keys/grouping.ts';
@@ -149,7 +149,7 @@ async function compare(
   { path, other, walDir, grouping }: Comparison,
   context: Context,
 ): Promise<DiffFigures> {
-  const { diffStates } = await import('../diff/diff.ts');
+  const { diffStates } = await import('../../inspect/diff/states.ts');
   const changes: DiffFigures['changes'] = [];
   const groups = new GroupCounts();
   const prefixes = new SharedPrefixes(grouping.depth);

@@ -1,12 +1,12 @@
 /** `report`: writes the results of `verify`, `du` and `diff`, and a map of the pages, as one HTML file. */
 import { sh } from '../../base/text/shell.ts';
+import { INPUT_VERDICTS, type InputVerdict } from '../../check/outcome.ts';
 import type { VerifyReport } from '../../check/report.ts';
 import { describeVerifyVerdict, listVerifyWarnings } from '../../check/verdict-text.ts';
 import type { Context } from '../../context.ts';
 import { UsageError } from '../../errors.ts';
 import { OutputFile } from '../../output/file.ts';
 import type { RunOptions, Warned } from '../../ui/options.ts';
-import { INPUT_VERDICTS, type InputVerdict } from '../verify/result.ts';
 import { type FigureOptions, gatherFigures } from './figures.ts';
 import { renderPage } from './page.ts';
 import { Redaction } from './redaction.ts';

@@ -13,8 +13,6 @@ export const BUMP_MARGIN = 1_000_000_000;
 const CLOCK_START_MS = Date.UTC(2020, 0, 1);
 /** A cluster takes fewer writes than this. A finer clock would exceed the 14 digits that Lua clients keep. */
 const REVISIONS_PER_MS = 10;
-/** A revision above this came from a clock. */
-export const CLOCK_REVISION_MIN = 1e12;
 /** A revision above this came from the microseconds since 1970. */
 const MICROSECOND_REVISION_MIN = 1e15;
 const MICROSECONDS_PER_MS = 1000;

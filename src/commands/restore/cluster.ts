@@ -7,6 +7,7 @@
 import { randomBytes } from 'node:crypto';
 import { join } from 'node:path';
 import { isHostName, option, sh } from '../../base/text/shell.ts';
+import { UNNAMED_PREFIX } from '../../datadir/membership.ts';
 import { RefusedError, UsageError } from '../../errors.ts';
 import { formatId, isMemberCalled, parseId } from '../../format/ids.ts';
 import type { Member } from '../../format/proto/member-json.ts';
@@ -36,7 +37,6 @@ export interface NewCluster {
 }
 
 const TOKEN_SIZE = 8;
-const UNNAMED_PREFIX = 'unnamed-';
 
 /** Returns whether this run creates the directory of every member. */
 export function isWholeCluster({ target, initialCluster = DEFAULT_CLUSTER }: RestoreRequest): boolean {
@@ -179,12 +179,6 @@ function asVoter(row: Member): Member {
     ? { ...row, isLearner: false, name: row.name || UNNAMED_PREFIX + formatId(row.id) }
     : row;
 }
-
-/** Returns whether a restore has made up the name. etcd replaces it at its start. */
-export const isUnnamed = ({ name }: Pick<Member, 'name'>): boolean => name.startsWith(UNNAMED_PREFIX);
-
-export const mayHaveName = (member: Pick<Member, 'name'>, name: string): boolean =>
-  member.name === name || isUnnamed(member);
 
 function hasInvalidHost(url: string): boolean {
   const host = URL.parse(url)?.hostname;

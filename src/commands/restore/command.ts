@@ -1,14 +1,18 @@
 /** The `snapshot restore` command. */
 import { UsageError } from '../../errors.ts';
+import { HOST_FLAGS } from '../../host/flags.ts';
+import type { SupportedVersion } from '../../store/versions.ts';
 import type { CommandCall } from '../../ui/command.ts';
 import { type Flags, flagText } from '../../ui/flags.ts';
 import { defineOperation } from '../../ui/operation.ts';
 import { repeatCommand } from '../../ui/repeat.ts';
 import { toEntry } from '../../ui/report-entry.ts';
-import { HOST_FLAGS, SHARED_FLAGS } from '../../ui/shared-flags.ts';
-import { ETCDUTL_TRAITS } from '../../ui/style.ts';
+import { SHARED_FLAGS } from '../../ui/shared-flags.ts';
 import { restoreText, tableRows } from './print.ts';
 import type { RestoreCommandLine } from './request.ts';
+
+/** Whether etcdutl requires `--data-dir`. */
+const REQUIRES_DATA_DIR: Record<SupportedVersion, boolean> = { '3.5': true, '3.6': false, '3.7': false };
 
 const FLAGS = {
   'data-dir': { ...SHARED_FLAGS['data-dir'], writes: 'plain' },
@@ -146,7 +150,7 @@ function describeCommandLine(call: RestoreCall): RestoreCommandLine {
 }
 
 function assertDataDir({ flags, style }: RestoreCall): void {
-  const requiresDataDir = style.compat !== undefined && ETCDUTL_TRAITS[style.compat].requiresDataDir;
+  const requiresDataDir = style.compat !== undefined && REQUIRES_DATA_DIR[style.compat];
   if (requiresDataDir && flags['data-dir'] === undefined && flags['all-members'] === undefined) {
     throw new UsageError('usage', `snapshot restore needs ${flagText('data-dir')}`, {
       upstream: 'required flag(s) "data-dir" not set',

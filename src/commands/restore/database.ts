@@ -3,7 +3,7 @@
  * result is synced and verified in both cases.
  */
 import type { Disk } from '../../base/fs/disk.ts';
-import { openFile, type Source } from '../../base/fs/source.ts';
+import type { Source } from '../../base/fs/source.ts';
 import { fromLatin1 } from '../../base/bytes/order.ts';
 import type { Pacer } from '../../base/work/pacer.ts';
 import { rewriteCheckingHistory } from '../../check/concurrent-history.ts';
@@ -178,15 +178,6 @@ async function copyWhileChecking(file: NewFile, sizeBytes: number, job: RunningJ
   if (checked.status === 'rejected') throw checked.reason;
   if (copied.status === 'rejected') throw copied.reason;
   return checked.value;
-}
-
-/** Copies a file byte for byte, syncs it and verifies it. */
-export async function copyFile(disk: Disk, from: string, to: string, pacer: Pacer): Promise<void> {
-  using source = openFile(from);
-  await createFile(disk, to, async (file) => {
-    const copied = await fillWithCopy(file, source, source.size, pacer);
-    await verifyWrittenCopy(file, copied, pacer);
-  });
 }
 
 /** Rewrites the input and checks every record and lease. It is async, so that a failure cannot abandon a running copy. */

@@ -1,10 +1,10 @@
 /** Reads what kubeadm has stored about a cluster: its settings, and the nodes of its control plane. */
 import { posix } from 'node:path';
 import type { Context } from '../../context.ts';
-import { ToolError } from '../../errors.ts';
+import { throwDamage, ToolError } from '../../errors.ts';
 import { itemsAt, membersOf, textAt, valueAt } from '../../format/kube/members.ts';
 import { parseGoYaml } from '../../format/yaml.ts';
-import { type KubeObjects, readObjects } from '../../inspect/kube/objects.ts';
+import { type KubeObjects, readKubeObjects } from '../../inspect/kube/objects.ts';
 
 type Value = Parameters<typeof membersOf>[0];
 
@@ -37,7 +37,7 @@ export async function readKubeadmCluster(
 ): Promise<KubeadmCluster | undefined> {
   const { notice: _, ...quiet } = context;
   try {
-    return await readObjects(path, { encryptionConfig }, quiet, (objects) =>
+    return await readKubeObjects(path, { encryptionConfig, report: throwDamage }, quiet, (objects) =>
       Promise.resolve(describeCluster(objects)),
     );
   } catch (error) {

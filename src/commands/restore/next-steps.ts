@@ -3,6 +3,7 @@ import { isIP } from 'node:net';
 import { basename, join, resolve } from 'node:path';
 import { joinWithAnd } from '../../base/text/humanize.ts';
 import { argument, copyOverSsh, option, overSsh, sh, type ShellText } from '../../base/text/shell.ts';
+import { mayHaveName } from '../../datadir/membership.ts';
 import { formatId } from '../../format/ids.ts';
 import type { Member } from '../../format/proto/member-json.ts';
 import { isLoopbackUrl } from '../../format/urls.ts';
@@ -10,7 +11,6 @@ import { DEFAULT_QUOTA } from '../../datadir/start.ts';
 import { compareVersions, TRAITS, type Version } from '../../store/versions.ts';
 import { SOURCE_RECORD_NAME } from '../../datadir/source-record.ts';
 import { MEMBER_DIRECTORY } from '../../format/datadir.ts';
-import { mayHaveName } from './cluster.ts';
 import type { HostService } from './request.ts';
 
 export interface PlannedMember {

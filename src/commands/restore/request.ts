@@ -76,6 +76,12 @@ export interface RestoreCommandLine {
   repeat(until: Until | undefined): ShellText;
 }
 
+/** The settings that only a command passes: `restore` itself, or one that is built from it. */
+export interface RestoreCaller extends Partial<RestoreCommandLine> {
+  /** Whether the result is only tried out. The host is then ignored, and authentication is off. Users and roles are kept. */
+  isTrial?: boolean;
+}
+
 type TargetOption = 'allMembers' | 'name' | 'dataDir' | 'walDir' | 'initialAdvertisePeerUrls';
 type ParsedOption =
   | TargetOption
@@ -86,16 +92,13 @@ type ParsedOption =
   | 'until'
   | 'owner';
 
-/** The options after parsing, and the settings of restores that other code starts. */
-export interface RestoreRequest
-  extends Omit<RestoreOptions, ParsedOption | keyof RunOptions>, Partial<RestoreCommandLine> {
+/** The options after parsing, and the settings that follow from the host. */
+export interface RestoreRequest extends Omit<RestoreOptions, ParsedOption | keyof RunOptions>, RestoreCaller {
   target: RestoreTarget;
   bump?: number | 'auto' | undefined;
   layout?: PageLayout | undefined;
   until?: Until | undefined;
   owner?: Owner | undefined;
-  /** Turns authentication off in the result. Users and roles are kept. */
-  disablesAuth?: boolean;
   /** The installations of this host, for the revision and the next steps. */
   services?: readonly HostService[] | undefined;
   /** The default version is that of the input, but at most this one. etcd upgrades older data itself. */
@@ -137,16 +140,16 @@ export interface HostService {
 /** Parses the options. Throws `usage` if a value is invalid, or if they contradict each other. */
 export function readRequest(
   options: RestoreOptions,
-  commandLine: RestoreCommandLine | undefined,
+  caller: RestoreCaller | undefined,
   { notice, environment }: Context,
 ): RestoreRequest {
   return {
     ...options,
-    ...commandLine,
+    ...caller,
     ...readHostOptions(options, environment),
     until: readUntil(options, notice),
     // etcdutl takes no peer URL from the list of members.
-    target: readTarget(commandLine?.isCompatible ? { ...options, initialCluster: undefined } : options),
+    target: readTarget(caller?.isCompatible ? { ...options, initialCluster: undefined } : options),
     layout: readLayout(options),
     bump: readBump(options),
     owner: options.owner === undefined ? undefined : parseOwner(options.owner),

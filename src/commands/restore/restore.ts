@@ -12,6 +12,7 @@ import { showBytes } from '../../base/bytes/order.ts';
 import { plural } from '../../base/text/humanize.ts';
 import { Pacer } from '../../base/work/pacer.ts';
 import { countsAsDamage } from '../../check/outcome.ts';
+import { assertSchema } from '../../check/small-buckets.ts';
 import { CorruptError, RefusedError, ToolError } from '../../errors.ts';
 import { DATABASE_NAME, MEMBER_DIRECTORY, RANDOM_TOKEN_NAME } from '../../format/datadir.ts';
 import { ALARM_TYPE } from '../../format/proto/rpcpb.ts';
@@ -24,6 +25,7 @@ import { describePeers } from '../../datadir/membership.ts';
 import { recognise } from '../../datadir/paths.ts';
 import { hasMemberData, readMemberSummary } from '../../datadir/summary.ts';
 import { openDatabase } from '../../store/database.ts';
+import { copyFile } from '../../store/new-file.ts';
 import { assertOriginKnown, originJson } from '../../store/schema/origin.ts';
 import { compareVersions, TRAITS, type Version } from '../../store/versions.ts';
 import { assertOutside } from '../../output/path.ts';
@@ -41,7 +43,7 @@ import {
   requestedBump,
   takesMembers,
 } from './cluster.ts';
-import { copyFile, type DatabaseResult, rehearse, type RowChanges, writeDatabase } from './database.ts';
+import { type DatabaseResult, rehearse, type RowChanges, writeDatabase } from './database.ts';
 import {
   afterFailedRecovery,
   assertOptionsApply,
@@ -69,12 +71,12 @@ import type { RestoreSource } from './restore-source.ts';
 import {
   type HostService,
   readRequest,
-  type RestoreCommandLine,
+  type RestoreCaller,
   type RestoreOptions,
   type RestoreRequest,
 } from './request.ts';
 import { makeResult, type RestoreResult } from './result.ts';
-import { assertSchema, readFacts, RequiredDigest, type SnapshotFacts } from './source.ts';
+import { readFacts, RequiredDigest, type SnapshotFacts } from './source.ts';
 import {
   assertFree,
   assertSpace,
@@ -109,11 +111,12 @@ interface Plan extends Start {
 /** Restores the backup or the stopped member at `path`, as the options say. */
 export async function restore(
   path: string,
-  { fromCommand, ...options }: RestoreOptions & { fromCommand?: RestoreCommandLine },
+  { fromCommand, ...options }: RestoreOptions & { fromCommand?: RestoreCaller },
   context: Context,
 ): Promise<RestoreResult> {
   const request = readRequest(options, fromCommand, context);
-  const result = await (request.isCompatible ? restoreSnapshot : restoreOnHost)(path, request, context);
+  const ignoresHost = request.isCompatible || request.isTrial;
+  const result = await (ignoresHost ? restoreSnapshot : restoreOnHost)(path, request, context);
   // The command prints the result of a dry run before it fails for lack of space.
   if (!fromCommand) assertSpace(result.space);
   return result;
@@ -361,7 +364,7 @@ async function makePlan(start: Start, options: RestoreRequest, context: Context)
   const edits = planEdits(cluster, facts, {
     target: targetVersion,
     bump,
-    disablesAuth: options.disablesAuth,
+    disablesAuth: options.isTrial,
   });
   const pacer = new Pacer({ signal: context.signal, progress: context.progress?.('restoring') });
   const compactRevision = options.isCompatible ? undefined : bump?.newRevision;

@@ -1,5 +1,6 @@
 /** The result of a restore or of its dry run. */
 import type { KubeNeeds } from '../../check/kube-needs.ts';
+import { isUnnamed } from '../../datadir/membership.ts';
 import { formatId } from '../../format/ids.ts';
 import { alarmName } from '../../format/proto/rpcpb.ts';
 import { describeOriginDoubts, type OriginJson, originJson, originOf } from '../../store/schema/origin.ts';
@@ -7,7 +8,6 @@ import type { SchemaState } from '../../store/schema/state.ts';
 import { compareMinor, parseVersion, type Version } from '../../store/versions.ts';
 import type { Member } from '../../format/proto/member-json.ts';
 import type { Bump } from './bump.ts';
-import { isUnnamed } from './cluster.ts';
 import type { DatabaseResult, PageLayout } from './database.ts';
 import { endsDowngrade } from './edits.ts';
 import { neededFlags, type NextStep, planNextSteps, type PlannedMember } from './next-steps.ts';

@@ -1,13 +1,10 @@
 /** The input of a restore: its SHA-256 and its small buckets. */
 import { fstatSync, statSync } from 'node:fs';
 import { FileSource, type Source } from '../../base/fs/source.ts';
-import type { Pacer } from '../../base/work/pacer.ts';
-import { walkDatabase } from '../../check/database.ts';
-import { checkSchema } from '../../check/schema.ts';
-import { CorruptError, type FindingSink, ToolError, UnsupportedError, throwDamage } from '../../errors.ts';
+import { CorruptError, ToolError, UnsupportedError } from '../../errors.ts';
 import { type Backup, readBackup, TRAILER_SIZE } from '../../format/backup/trailer.ts';
 import { BoltFile } from '../../format/bolt/file.ts';
-import { assertMetas, readMetas } from '../../format/bolt/meta.ts';
+import { readMetas } from '../../format/bolt/meta.ts';
 import type { Database } from '../../store/database.ts';
 import { DigestCheck } from '../../store/digest-check.ts';
 import { readFileParts } from '../../store/file-parts.ts';
@@ -155,18 +152,4 @@ export function requireKnownVersion(state: SchemaState, file: string): Version {
       where: { file },
     },
   );
-}
-
-/** Throws the first damage that `verify` finds in the meta pages, and in the small buckets except the members. */
-export async function assertSchema({ source, bolt }: Database, pacer: Pacer): Promise<void> {
-  assertMetas(source, bolt.metas);
-  const report: FindingSink = (finding) => {
-    if (finding.code !== 'schema.membership') throwDamage(finding);
-  };
-  // The copy checks the pages of the records, and does not use the freelist.
-  const pages: FindingSink = (finding) => {
-    if (finding.where.bucket !== undefined) throwDamage(finding);
-  };
-  const sinks = { pages, history: undefined, schema: report };
-  checkSchema(await walkDatabase(new BoltFile(source), sinks, pacer, { skipsRecords: true }), report);
 }

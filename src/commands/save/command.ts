@@ -1,8 +1,9 @@
 /** The `snapshot save` command. */
 import { UsageError } from '../../errors.ts';
+import { HOST_FLAGS } from '../../host/flags.ts';
 import { type Flags, flagText } from '../../ui/flags.ts';
 import { defineOperation } from '../../ui/operation.ts';
-import { CONNECTION_FLAGS, HOST_FLAGS, SHARED_FLAGS } from '../../ui/shared-flags.ts';
+import { CONNECTION_FLAGS, SHARED_FLAGS } from '../../ui/shared-flags.ts';
 import { saveText } from './print.ts';
 
 const FLAGS = {

@@ -1,7 +1,8 @@
 /** `snapshot save`: writes a verified backup of a running server or of a stopped member. */
 import type { Context } from '../../context.ts';
 import { UsageError } from '../../errors.ts';
-import { onlyMember, readConnectionOrHost } from '../../ui/connection-flags.ts';
+import { readConnectionOrHost } from '../../host/options.ts';
+import { onlyMember } from '../../ui/connection-flags.ts';
 import { flagText } from '../../ui/flags.ts';
 import { optionName } from '../../ui/options.ts';
 import type { SaveOptions, SaveResult } from './types.ts';

@@ -1,10 +1,10 @@
 /** The `serve` command. */
+import { printVersion } from '../../ui/print/version.ts';
 import { VERSION } from '../../version.ts';
 import { TRAITS } from '../../store/versions.ts';
 import { type CommandCall, defineCommand } from '../../ui/command.ts';
 import { writeOut } from '../../ui/output.ts';
 import { SERVE_FLAGS } from '../../host/settings/flags.ts';
-import { printVersion } from '../version/command.ts';
 import type { ServeOptions, Server } from './serve.ts';
 
 export const serveCommand = defineCommand({

@@ -2,11 +2,15 @@
 import { humanizeBytes } from '../../base/text/humanize.ts';
 import { ToolError } from '../../errors.ts';
 import { DIGEST_MISMATCH } from '../../format/backup/trailer.ts';
+import type { SupportedVersion } from '../../store/versions.ts';
 import { defineOperation } from '../../ui/operation.ts';
 import { choosePrinter, chooseFormat } from '../../ui/print/printer.ts';
 import type { ReportEntry } from '../../ui/report-entry.ts';
-import { ETCDUTL_TRAITS, type Style } from '../../ui/style.ts';
+import type { Style } from '../../ui/style.ts';
 import type { DatabaseSummary } from './status.ts';
+
+/** Whether etcdutl counts the records of all buckets as keys, and omits the storage version. */
+const COUNTS_ALL_RECORDS: Record<SupportedVersion, boolean> = { '3.5': true, '3.6': false, '3.7': false };
 
 export const statusCommand = defineOperation({
   name: 'snapshot status',
@@ -48,7 +52,7 @@ export const status = statusCommand.call;
 /** Returns the columns of etcdutl. That of 3.5 counts the records of all buckets as keys, and has no storage version. */
 function describeSummary(summary: DatabaseSummary, style: Style): ReportEntry {
   const { hash, revision, totalSize, version } = summary;
-  const { countsAllRecords } = ETCDUTL_TRAITS[style.shapes];
+  const countsAllRecords = COUNTS_ALL_RECORDS[style.shapes];
   const keyCount = countsAllRecords ? summary.totalRecords : summary.totalKey;
   return [
     { json: 'hash', field: 'Hash', column: 'hash', value: hash, cell: hash.toString(16) },

@@ -1,8 +1,9 @@
 /** The `upgrade check` command. */
+import { HOST_FLAGS } from '../../host/flags.ts';
 import { SUPPORTED_VERSIONS } from '../../store/versions.ts';
 import type { Flags } from '../../ui/flags.ts';
 import { defineOperation } from '../../ui/operation.ts';
-import { CONNECTION_FLAGS, HOST_FLAGS, SHARED_FLAGS } from '../../ui/shared-flags.ts';
+import { CONNECTION_FLAGS, SHARED_FLAGS } from '../../ui/shared-flags.ts';
 import { upgradeText } from './print.ts';
 
 const FLAGS = {

@@ -12,9 +12,9 @@ import { verify } from '../../check/verify.ts';
 import type { Context } from '../../context.ts';
 import { ToolError } from '../../errors.ts';
 import { writeConsistentCopy } from '../../input/consistent-copy.ts';
-import { type ConnectionOptions, readConnectionOrHost } from '../../ui/connection-flags.ts';
+import type { ConnectionOptions } from '../../ui/connection-flags.ts';
 import { flagText } from '../../ui/flags.ts';
-import type { HostOptions } from '../../host/options.ts';
+import { type HostOptions, readConnectionOrHost } from '../../host/options.ts';
 import type { UpgradeInput } from '../../inspect/upgrade-input.ts';
 
 /** The options that lead to the running member. */

@@ -1,25 +1,16 @@
 /** The result of `verify`, and its construction from the reports of the checks. */
+import { type InputVerdict, INPUT_VERDICTS } from '../../check/outcome.ts';
 import { type OriginJson, originJson } from '../../store/schema/origin.ts';
 import type { ShellText } from '../../base/text/shell.ts';
 import { type Advice, adviceParts } from '../../check/advice.ts';
 import type { KubeNeeds } from '../../check/kube-needs.ts';
-import type { Layer, Verdict, VerifyReport } from '../../check/report.ts';
+import type { Layer, VerifyReport } from '../../check/report.ts';
 import { describeVerifyVerdict, listVerifyWarnings } from '../../check/verdict-text.ts';
 import type { InputKind } from '../../datadir/paths.ts';
 import { splitCommand } from '../../ui/print/text.ts';
 import { type FindingJson, findingJson } from '../../ui/report-entry.ts';
 import type { CheckedBackup } from './backup-summary.ts';
 import type { VerifiedFleet } from './series-row.ts';
-
-/**
- * - `good`: every check has passed.
- * - `damaged`: the data contradicts its format or itself.
- * - `missing`: the path does not exist, or is a folder without a backup.
- * - `unchecked`: the input cannot be read here, so its health is unknown.
- * - `changed`: another process wrote to the input, so its health is unknown.
- * - `foreign`: the input does not belong to the cluster that it was compared with.
- */
-export type InputVerdict = 'good' | 'damaged' | 'missing' | 'unchecked' | 'changed' | 'foreign';
 
 /** The result of `verify`. */
 export interface VerifyResult {
@@ -220,16 +211,6 @@ export interface VerifiedStep {
   /** The command that follows them, if there is one. */
   commands: ShellText[];
 }
-
-/** The verdict of a check in JSON. */
-export const INPUT_VERDICTS: Readonly<Record<Verdict, InputVerdict>> = {
-  GOOD: 'good',
-  'GOOD with notes': 'good',
-  DAMAGED: 'damaged',
-  UNCHECKED: 'unchecked',
-  'CHANGED WHILE READ': 'changed',
-  FOREIGN: 'foreign',
-};
 
 /** Returns the result for one input. */
 export function toVerifiedInput(report: VerifyReport, backup: CheckedBackup): VerifiedInput {

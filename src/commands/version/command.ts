@@ -1,16 +1,6 @@
 /** The `version` command. */
-import { VERSION } from '../../version.ts';
-import { TRAITS } from '../../store/versions.ts';
-import { type CommandCall, defineCommand } from '../../ui/command.ts';
-import { writeOut } from '../../ui/output.ts';
-
-/** The JSON of `version`. */
-export interface VersionResult {
-  /** Version of etcdkit. */
-  version: string;
-  /** Version of the etcd API, such as `3.6`. */
-  apiVersion: string;
-}
+import { printVersion } from '../../ui/print/version.ts';
+import { defineCommand } from '../../ui/command.ts';
 
 export const version = defineCommand({
   name: 'version',
@@ -20,10 +10,3 @@ export const version = defineCommand({
   examples: [['version', 'print the versions of etcdkit and of the etcd API']],
   run: printVersion,
 });
-
-export async function printVersion({ style, flags }: Pick<CommandCall, 'style' | 'flags'>): Promise<void> {
-  const own = style.compat ? TRAITS[style.compat].release : VERSION;
-  if (!style.compat && flags['write-out'] === 'json')
-    writeOut(`${JSON.stringify({ version: own, apiVersion: style.shapes } satisfies VersionResult)}\n`);
-  else writeOut(`${style.program} version: ${own}\nAPI version: ${style.shapes}\n`);
-}

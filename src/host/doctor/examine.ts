@@ -26,9 +26,8 @@ import { obstaclesAsIs } from '../../datadir/upgrade.ts';
 import { formatMinor, traitsOf } from '../../store/versions.ts';
 import { parseUrls } from '../../format/urls.ts';
 import { flagText } from '../../ui/flags.ts';
-import { readHostOptions } from '../options.ts';
+import { type ExamineOptions, readHostOptions } from '../options.ts';
 import { addUnusableKeys } from './gather/encryption.ts';
-import type { DoctorOptions } from '../../commands/doctor/types.ts';
 import { addUsage, needsUsage } from './gather/usage.ts';
 import { readUpgradeInput } from '../../inspect/upgrade-input.ts';
 
@@ -43,7 +42,7 @@ export interface DiagnosisOptions extends HostOptions, Omit<GatherOptions, 'isQu
 
 /** Parses the options, and adds the variables. Throws `usage` for an invalid peer URL. */
 export function readDiagnosisOptions(
-  options: Omit<DoctorOptions, 'facts'>,
+  options: ExamineOptions & { compare?: boolean | undefined },
   defaultTimeoutMs: number,
   { environment }: Context,
 ): DiagnosisOptions {

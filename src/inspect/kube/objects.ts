@@ -12,21 +12,9 @@ import {
 } from '../../format/kube/registry.ts';
 import { decodeKubeValue, type KubeValue } from '../../format/kube/value.ts';
 import { findRegistryPrefix } from '../../replay/api-servers.ts';
-import type { State } from '../../replay/state.ts';
+import { readState, type State, type StateOptions } from '../../replay/state.ts';
 import { KeyDirectory, type KeyEntry } from '../../store/mvcc/key-directory.ts';
-import {
-  type DecryptionOptions,
-  type KeyReadOptions,
-  readInput,
-  type RevisionOptions,
-} from '../../ui/state-options.ts';
 import { explainUnreadable, UNREADABLE_HINTS } from './unreadable.ts';
-
-/** The options of the functions that read Kubernetes objects. */
-export interface KubeOptions extends KeyReadOptions, DecryptionOptions {
-  /** The API server's `--etcd-prefix`. By default it is found in the keys. Several API servers in one input need it. */
-  registryPrefix?: string | undefined;
-}
 
 /** An object's key and location, without its value. */
 export interface StoredObject {
@@ -40,13 +28,13 @@ export interface StoredObject {
 const OPENSHIFT_NOTE = "; OpenShift's own objects, such as routes, need --registry-prefix /openshift.io";
 
 /** Opens the state and passes its objects to `read`. Throws `kube.registry` if no key begins with the prefix. */
-export async function readObjects<T>(
+export async function readKubeObjects<T>(
   path: string,
-  options: KubeOptions & RevisionOptions,
+  options: StateOptions & { registryPrefix?: string | undefined },
   context: Context,
   read: (objects: KubeObjects) => Promise<T>,
 ): Promise<T> {
-  return await readInput(path, options, context, async (state) => {
+  return await readState(path, options, context, async (state) => {
     const { disk, signal, notice, progress } = context;
     const pacer = new Pacer({ signal, progress: progress?.('reading') });
     const from = Buffer.from(registryRoot(options.registryPrefix ?? ''));

@@ -10,10 +10,6 @@ import { openConsistent } from '../../input/consistent-copy.ts';
 import type { Context } from '../../context.ts';
 import { openInput, type OpenedInput } from '../../input/input.ts';
 import { assertUnchanged, type Database } from '../../store/database.ts';
-import type { DamageOptions, RunOptions } from '../../ui/options.ts';
-
-/** The options of the functions that read the pages of a database. */
-export interface DbOptions extends RunOptions, DamageOptions {}
 
 /** Maximum number of buffered findings. */
 const WAITING_MAX = 1000;

@@ -68,3 +68,6 @@ export function hasHugeRevision(rows: BackendView): boolean {
   }
   return false;
 }
+
+/** A revision above this came from a clock. */
+export const CLOCK_REVISION_MIN = 1e12;

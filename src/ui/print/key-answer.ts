@@ -1,7 +1,6 @@
 /** Streams the result of `kv get` in etcdctl's formats or as a table. */
 import { escapeText } from '../../base/text/go-text.ts';
 import type { ResponseHeader } from '../../format/proto/kvpb.ts';
-import type { RangeSummary } from '../../commands/kv/get.ts';
 import type { ShownKey } from '../../inspect/keys/shown-key.ts';
 import type { CommandCall } from '../command.ts';
 import { writeBuffered } from '../output.ts';
@@ -121,4 +120,12 @@ function tableRow({
     { column: 'size', value: valueSize },
     { column: 'value', value: valueSize > BEGINNING_SIZE ? `${beginning}…` : beginning },
   ];
+}
+
+/** The end of a range response. */
+export interface RangeSummary {
+  /** Whether the limit has left keys out. */
+  more: boolean;
+  /** Number of keys in the range, ignoring limit and filters. */
+  count: number;
 }

@@ -5,8 +5,10 @@
  */
 import { escapeControls } from '../../base/text/go-text.ts';
 import type { SupportedVersion } from '../../store/versions.ts';
-import { ETCDUTL_TRAITS } from '../style.ts';
 import { cellText, type ReportEntry, type Report } from '../report-entry.ts';
+
+/** Whether etcdutl draws box borders instead of ASCII ones. */
+const HAS_BOX_BORDERS: Record<SupportedVersion, boolean> = { '3.5': false, '3.6': false, '3.7': true };
 
 interface Borders {
   top: readonly [left: string, middle: string, right: string];
@@ -55,7 +57,7 @@ export class TextTable implements TableLayout {
    * width.
    */
   constructor(first: readonly ReportEntry[], shapes: SupportedVersion, width?: number) {
-    this.#borders = ETCDUTL_TRAITS[shapes].hasBoxBorders ? BOX : ASCII;
+    this.#borders = HAS_BOX_BORDERS[shapes] ? BOX : ASCII;
     const { headings, widths } = measure(first, width);
     this.#headings = headings;
     this.#widths = widths;

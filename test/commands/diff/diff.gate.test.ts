@@ -6,12 +6,8 @@ import type { Finding } from '../../../src/errors.ts';
 import { type JsonObject, parseJson } from '../../../src/format/proto/json-ids.ts';
 import { keyValue } from '../../../src/format/proto/mvccpb.ts';
 import { plainContext } from '../../../src/context.ts';
-import {
-  type DiffOptions,
-  type DiffReport,
-  diff as operation,
-  type KeyDifference,
-} from '../../../src/commands/diff/diff.ts';
+import { type DiffOptions, diff as operation } from '../../../src/commands/diff/diff.ts';
+import type { DiffReport, KeyDifference } from '../../../src/inspect/diff/states.ts';
 import { buildDatabase, compactedAt, deletion, put } from '../../store/database-builder.ts';
 import { readDatabaseRows } from '../../support/database-rows.ts';
 import { readFixture } from '../../support/fixtures.ts';

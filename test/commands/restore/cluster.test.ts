@@ -13,11 +13,11 @@ import { findUnstarted, type OldMembers } from '../../../src/commands/restore/ol
 import type { SnapshotFacts } from '../../../src/commands/restore/source.ts';
 import { deriveInitialCluster } from '../../../src/commands/restore/cluster.ts';
 import { planNextSteps } from '../../../src/commands/restore/next-steps.ts';
+import { CLOCK_REVISION_MIN } from '../../../src/store/mvcc/newest-revision.ts';
 import { put } from '../../store/apply/state-machine.ts';
 import { sealed } from '../../store/database-builder.ts';
 import { scratch } from '../../support/scratch.ts';
 import { type Request, SimulatedMember } from '../../support/simulated-member.ts';
-import { CLOCK_REVISION_MIN } from '../../../src/commands/restore/bump.ts';
 
 const POD = put('/registry/pods/default/web', '{}');
 const ONE_OF_TWO = {

@@ -5,6 +5,7 @@ import { basename, join } from 'node:path';
 import { test } from 'node:test';
 import { openFile } from '../../../src/base/fs/source.ts';
 import { encodeMetaPage, readMetas } from '../../../src/format/bolt/meta.ts';
+import { CLOCK_REVISION_MIN } from '../../../src/store/mvcc/newest-revision.ts';
 import { buildDatabase, deletion, put, sealed } from '../../store/database-builder.ts';
 import { restoredMemberDir, VERSIONS } from '../../support/fixtures.ts';
 import { editRows } from '../../support/member-copy.ts';
@@ -34,7 +35,6 @@ import {
   userData,
   zeroing,
 } from '../../support/promises.ts';
-import { CLOCK_REVISION_MIN } from '../../../src/commands/restore/bump.ts';
 
 const ALONE = 'backup.db --data-dir out';
 const CLUSTER =

@@ -1,0 +1,26 @@
+/** Opens the input of a `k8s` command. */
+import type { Context } from '../../context.ts';
+import { type KubeObjects, readKubeObjects } from '../../inspect/kube/objects.ts';
+import {
+  type DecryptionOptions,
+  type KeyReadOptions,
+  type RevisionOptions,
+  toStateOptions,
+} from '../../ui/state-options.ts';
+
+/** The options of the functions that read Kubernetes objects. */
+export interface KubeOptions extends KeyReadOptions, DecryptionOptions {
+  /** The API server's `--etcd-prefix`. By default it is found in the keys. Several API servers in one input need it. */
+  registryPrefix?: string | undefined;
+}
+
+/** Opens the state that the options select, and passes its objects to `read`. Throws like `readKubeObjects`. */
+export async function readObjects<T>(
+  path: string,
+  options: KubeOptions & RevisionOptions,
+  context: Context,
+  read: (objects: KubeObjects) => Promise<T>,
+): Promise<T> {
+  const { registryPrefix } = options;
+  return await readKubeObjects(path, { ...toStateOptions(options, context), registryPrefix }, context, read);
+}
