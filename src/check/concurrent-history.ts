@@ -4,7 +4,7 @@
  * The worker can only confirm that the history is intact. If it does not, for whatever reason, the check is repeated on
  * the main thread. Results and errors are therefore the same with any number of cores.
  */
-import { setImmediate as nextTurn } from 'node:timers/promises';
+import { nextTurn } from '../base/work/pacer.ts';
 import { spawnWorker } from '../base/work/program.ts';
 import { isWorthWorker, type PendingJob, startJob, untilCoreIsFree } from '../base/work/worker-job.ts';
 import { CorruptError, UnsupportedError } from '../errors.ts';

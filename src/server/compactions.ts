@@ -3,7 +3,7 @@
  * the compacted revision fail as soon as the compaction is applied; this module only removes the records. An
  * unfinished compaction resumes at the next start.
  */
-import { setImmediate as nextTurn } from 'node:timers/promises';
+import { nextTurn } from '../base/work/pacer.ts';
 import type { DurableBackend } from '../store/backend/backend.ts';
 import type { ServerLog } from './log.ts';
 import type { CompactionStats } from './monitor/stats.ts';

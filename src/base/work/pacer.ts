@@ -2,10 +2,22 @@
  * Cooperative scheduling for long synchronous jobs. A pacer yields to the event loop about every 20 ms, so that Ctrl-C,
  * progress and timeouts work. It also stops the job when its signal is aborted.
  */
-import { setImmediate as nextTurn } from 'node:timers/promises';
+import { setImmediate } from 'node:timers/promises';
 import { ToolError } from '../../errors.ts';
 
 const TURN_MS = 20;
+
+/** The end of the queue of paused jobs. All jobs of the thread share it. */
+let lastTurn: Promise<void> = Promise.resolve();
+
+/**
+ * Yields to the event loop. Every long job pauses here. They take turns, one in each iteration, so that sockets and
+ * signals are served between any two of them.
+ */
+export function nextTurn(): Promise<void> {
+  lastTurn = lastTurn.then(() => setImmediate());
+  return lastTurn;
+}
 
 /** Receives the progress of a job. `total` is 0 if unknown. */
 export type ProgressSink = (done: number, total: number) => void;

@@ -2,7 +2,7 @@
  * Work that can pause. It is written once, as a generator, and runs either at once or in slices between other work.
  * Cost is counted in bytes handled instead of time, so that the slices are the same on every machine.
  */
-import { setImmediate as nextIteration } from 'node:timers/promises';
+import { nextTurn } from './pacer.ts';
 
 /** Cost of the first slice, which runs at once. It is small, because many jobs can start together. */
 export const FIRST_SLICE_COST = 64 * 1024;
@@ -37,9 +37,6 @@ class Slice implements Meter {
   }
 }
 
-/** The end of the queue of paused jobs. All jobs of the thread share it. */
-let lastTurn: Promise<void> = Promise.resolve();
-
 /** Runs work without a pause. */
 export function runAtOnce<T>(work: Work<T>): T {
   const steps = work(new Slice(Infinity));
@@ -50,8 +47,7 @@ export function runAtOnce<T>(work: Work<T>): T {
 }
 
 /**
- * Runs work in slices. Work that fits into the first slice finishes synchronously. Paused jobs take turns, one in each
- * iteration of the event loop, so that sockets are served between any two slices. Throws the reason of the owner's
+ * Runs work in slices. Work that fits into the first slice finishes synchronously. Throws the reason of the owner's
  * signal, which is read only after a pause.
  */
 export function runInSlices<T>(owner: { readonly signal: AbortSignal }, work: Work<T>): T | Promise<T> {
@@ -64,8 +60,7 @@ export function runInSlices<T>(owner: { readonly signal: AbortSignal }, work: Wo
 async function resume<T>(steps: Steps<T>, slice: Slice, signal: AbortSignal): Promise<T> {
   try {
     for (;;) {
-      lastTurn = lastTurn.then(() => nextIteration());
-      await lastTurn;
+      await nextTurn();
       signal.throwIfAborted();
       slice.left = SLICE_COST;
       const step = steps.next();
