@@ -6,7 +6,7 @@ import { readFileSync } from 'node:fs';
 import { validateHeaderValue } from 'node:http';
 import { Agent } from 'node:https';
 import { BlockList, isIP } from 'node:net';
-import { homedir } from 'node:os';
+import { hasHome } from '../../base/fs/home.ts';
 import { ioError } from '../../base/fs/io-error.ts';
 import { formatDuration } from '../../base/text/duration.ts';
 import { type ErrorCode, ToolError } from '../../errors.ts';
@@ -33,23 +33,18 @@ let cached: { settings: string; connection: Promise<S3Connection> } | undefined;
 export function connectToS3({ networkTimeoutMs = DEFAULT_TIMEOUT_MS }: Context): Promise<S3Connection> {
   // The SDK would warn on each run that its later releases need a newer Node.js.
   process.env['AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED'] = 'true';
-  if (!hasHome()) process.env['HOME'] = '/';
   const settings = JSON.stringify([process.env, networkTimeoutMs]);
   if (cached?.settings !== settings)
     cached = { settings, connection: connect(Math.min(networkTimeoutMs || Infinity, TIMEOUT_MS_MAX)) };
   return cached.connection;
 }
 
-/** A user in a container often has no home directory. The SDK then fails, even if it needs no profile. */
-function hasHome(): boolean {
-  try {
-    return homedir() !== '';
-  } catch {
-    return false;
-  }
-}
-
 async function connect(timeoutMs: number): Promise<S3Connection> {
+  // The SDK would fail, even if it needs no profile.
+  if (!hasHome())
+    throw new ToolError('s3.failed', 'cannot look for AWS profiles: this user has no home directory', {
+      hint: 'set HOME; / will do',
+    });
   const sdk = await import('./sdk.ts');
   const { configFile, credentialsFile } = await sdk.loadSharedConfigFiles({ ignoreCache: true });
   const name = sdk.getProfileName({});

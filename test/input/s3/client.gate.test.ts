@@ -35,6 +35,13 @@ test('takes the endpoint, the region and the keys from a profile', async (t) => 
   assert.match(stub.requests[0]!.headers.authorization!, /Credential=id\/\d+\/mars-1\//);
 });
 
+test('asks for HOME instead of setting it', async (t) => {
+  await S3Stub.start(t);
+  setVariables(t, { HOME: '' });
+  await assert.rejects(sizeOfObject(), { code: 's3.failed', hint: /set HOME/ });
+  assert.equal(process.env['HOME'], '');
+});
+
 test('prefers keys in variables to a profile', async (t) => {
   const stub = await S3Stub.start(t);
   stub.objects.set('a', Buffer.alloc(3));
