@@ -74,16 +74,16 @@ async function run(
   const file = output === undefined ? undefined : await import('../../output/metrics-file.ts');
   file?.assertMetricsPath(output!, []);
   const context = await call.context();
-  const writeMetrics = (result: BackupResult | undefined): void => {
-    const text = metricsText(backupGauges(result), operandDirectory(call.operands[0]!));
+  const writeMetrics = async (result: BackupResult | undefined): Promise<void> => {
+    const text = await metricsText(backupGauges(result), operandDirectory(call.operands[0]!));
     if (file) file.writeMetricsFile(output!, text, context);
     else if (format === 'prometheus') writeReport(text);
   };
 
   let failure: ToolError | undefined;
-  const result = await perform({ onFailure: (error) => (failure = error) }).catch((error: unknown) => {
+  const result = await perform({ onFailure: (error) => (failure = error) }).catch(async (error: unknown) => {
     try {
-      writeMetrics(undefined);
+      await writeMetrics(undefined);
     } catch (metricsError) {
       context.log.warn({ error: metricsError }, 'cannot write the metrics');
     }
@@ -92,6 +92,6 @@ async function run(
   for (const warning of result.warnings) writeNotice(`Warning: ${warning}`);
   if (format !== 'prometheus') print(result);
   else if (file && !quiet) writeReport(backupText(result));
-  writeMetrics(result);
+  await writeMetrics(result);
   if (failure) throw failure;
 }

@@ -105,10 +105,10 @@ export const verifyCommand = defineOperation({
       ? fleetEntries(call, result.fleet).length > 0
       : result.inputs.some((input) => isShown(call, input));
     if (format === 'json' || (hasRows && (format === 'table' || format === 'fields'))) print(result);
-    if (format === 'prometheus' && !metrics) writeReport(formatMetrics(call, result));
+    if (format === 'prometheus' && !metrics) writeReport(await formatMetrics(call, result));
     if (summary || result.folders.length > 0 || result.maxAgeMs !== null)
       printTotals(call, result, { hasText: format === 'simple' || metrics !== undefined, summary });
-    metrics?.write(result);
+    await metrics?.write(result);
     return toExitStatus(result.verdict);
   },
 });
@@ -156,18 +156,18 @@ async function openMetricsFile(call: VerifyCall, path: string) {
     // The metrics of an earlier success must not stay.
     if (error instanceof ToolError && path.endsWith('.prom') && isFile(path)) {
       const { failAll } = await import('./verify-series.ts');
-      writeMetricsFile(path, formatMetrics(call, await failAll(call.operands, error)), plainContext());
+      writeMetricsFile(path, await formatMetrics(call, await failAll(call.operands, error)), plainContext());
     }
     throw error;
   });
   return {
     assertPath: (operands: readonly ListedOperand[]) => assertMetricsPath(path, operands),
-    write: (result: VerifyResult) => writeMetricsFile(path, formatMetrics(call, result), context),
+    write: async (result: VerifyResult) => writeMetricsFile(path, await formatMetrics(call, result), context),
   };
 }
 
 /** Labels the metrics with the directories of the inputs, which stay the same while the files in them change. */
-function formatMetrics({ operands }: VerifyCall, result: VerifyResult): string {
+function formatMetrics({ operands }: VerifyCall, result: VerifyResult): Promise<string> {
   const directories = new Set(operands.map((operand) => operandDirectory(operand)));
   return metricsText(summaryGauges(result), [...directories].sort().join(','));
 }

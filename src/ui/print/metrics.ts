@@ -31,23 +31,25 @@ export type Gauge = readonly [
 ];
 
 /** Formats gauges. Every sample has the label `directory`, so that several jobs can share a node exporter. */
-export function metricsText(gauges: readonly Gauge[], directory: string): string {
-  return gauges
-    .flatMap(([name, help, value]) => {
-      if (value === undefined) return [];
-      const samples: readonly GaugeSample[] = typeof value === 'object' ? value : [[{}, Number(value)]];
-      if (samples.length === 0) return [];
-      const lines = samples.map(
-        ([labels, number]) => `${name}{${labelText({ directory, ...labels })}} ${number}\n`,
-      );
-      // A path that was given twice must not repeat a series.
-      return [`# HELP ${name} ${help}\n`, `# TYPE ${name} gauge\n`, ...new Set(lines)];
-    })
-    .join('');
+export async function metricsText(gauges: readonly Gauge[], directory: string): Promise<string> {
+  const prometheus = await import('prom-client');
+  const registry = new prometheus.Registry();
+  for (const [name, help, value = []] of gauges) {
+    const samples: readonly GaugeSample[] = typeof value === 'object' ? value : [[{}, Number(value)]];
+    if (samples.length === 0) continue;
+    const labelNames = ['directory', ...samples.flatMap(([labels]) => Object.keys(labels))];
+    const gauge = new prometheus.Gauge({
+      name,
+      help,
+      labelNames: [...new Set(labelNames)],
+      registers: [registry],
+    });
+    for (const [labels, number] of samples) gauge.set(escapeValues({ directory, ...labels }), number);
+  }
+  // prom-client leaves an empty line between metrics.
+  return (await registry.metrics()).replaceAll('\n\n', '\n');
 }
 
-function labelText(labels: Readonly<Record<string, string>>): string {
-  return Object.entries(labels)
-    .map(([name, value]) => `${name}="${escapeControls(value).replaceAll(/["\\]/g, '\\$&')}"`)
-    .join(',');
+function escapeValues(labels: Readonly<Record<string, string>>): Record<string, string> {
+  return Object.fromEntries(Object.entries(labels).map(([name, value]) => [name, escapeControls(value)]));
 }

@@ -22,8 +22,8 @@ function describeMetric({ name, type, labelNames }: Metric): Entry[] {
   return [entry('metric', name, type), ...labelNames.map((label) => entry('metric', `${name}{${label}}`))];
 }
 
-function describeGauge([name, help, value]: Gauge): Entry[] {
-  const text = metricsText([[name, help, value ?? 0]], '/');
+async function describeGauge([name, help, value]: Gauge): Promise<Entry[]> {
+  const text = await metricsText([[name, help, value ?? 0]], '/');
   const type = /^# TYPE \w+ (\w+)/m.exec(text)?.[1];
   if (type === undefined) return [];
   const states = text.match(/\bstate="\w+"/g) ?? [];
@@ -53,5 +53,8 @@ function listServerMetrics(): Metric[] {
 
 export async function describeMetrics(): Promise<Entry[]> {
   const gauges = [...(await listVerifyGauges()), ...backupGauges(undefined)];
-  return [...gauges.flatMap(describeGauge), ...listServerMetrics().flatMap(describeMetric)];
+  return [
+    ...(await Promise.all(gauges.map(describeGauge))).flat(),
+    ...listServerMetrics().flatMap(describeMetric),
+  ];
 }
