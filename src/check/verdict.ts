@@ -11,6 +11,7 @@ import { findUnsupportedVersion } from '../datadir/data-version.ts';
 import { memberAround } from '../datadir/locate.ts';
 import { type InputKind, isDirectoryKind } from '../datadir/paths.ts';
 import { type SchemaState, schemaVersionOf } from '../store/schema/state.ts';
+import { changedWhileRead } from '../store/database.ts';
 import type { AdvisedStep } from './advice.ts';
 import { type Facts, Findings, leavesUnchecked, type VerifyReport } from './report.ts';
 
@@ -83,13 +84,8 @@ function sumByName(lines: readonly ByteLine[]): ByteLine[] {
 
 /** Returns the report for a `file` that changed during every attempt. */
 export function changed(path: string, kind: InputKind, file: string): VerifyReport {
-  const error = new ToolError(
-    'backup.changing',
-    `${file} changed while it was read, ${TRIES} times in a row`,
-    { where: { file }, hint: 'take a backup from the running member: etcdkit ctl --host snapshot save FILE' },
-  );
   return {
-    ...unreadable(path, kind, error),
+    ...unreadable(path, kind, changedWhileRead({ source: { name: file } })),
     verdict: 'CHANGED WHILE READ',
     damageCount: 0,
     next: { step: { kind: 'save-running' } },

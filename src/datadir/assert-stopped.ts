@@ -1,6 +1,6 @@
 /** Rejects the files of a running member. */
 import { dirname, join, resolve } from 'node:path';
-import { isLockedByOther, isSegmentLocked } from '../base/fs/lock.ts';
+import { isLockedByOther, isSegmentLocked, lockedByEtcd } from '../base/fs/lock.ts';
 import { RefusedError, ToolError } from '../errors.ts';
 import { WAL_DIRECTORY } from '../format/datadir.ts';
 import { listSegments } from '../format/wal/reader.ts';
@@ -31,8 +31,5 @@ export function assertStopped(path: string): void {
 
 /** Returns the error for a database that a running server has locked. */
 export function runningMember(path: string): RefusedError {
-  return new RefusedError('lock.held', `${path} is locked: an etcd is running on it`, {
-    where: { file: path },
-    hint: 'stop it first, or ask the running member: etcdkit save --endpoints URL -o FILE',
-  });
+  return lockedByEtcd(path, 'stop it first, or ask the running member: etcdkit save --endpoints URL -o FILE');
 }

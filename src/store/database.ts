@@ -86,11 +86,18 @@ export function assertUnchanged(database: Database): void {
 }
 
 /** Returns the error for a file that was modified while it was read. */
-export function changedWhileRead({ source }: { source: Pick<Source, 'name'> }): ToolError {
-  return new ToolError('backup.changing', `CHANGED WHILE READ: an etcd is writing to ${source.name}`, {
-    where: { file: source.name },
-    hint: 'take a backup from the running member: etcdkit ctl --host snapshot save FILE',
-  });
+export function changedWhileRead(
+  { source }: { source: Pick<Source, 'name'> },
+  hint = 'take a backup from the running member: etcdkit ctl --host snapshot save FILE',
+): ToolError {
+  return new ToolError(
+    'backup.changing',
+    `CHANGED WHILE READ: another process is writing to ${source.name}`,
+    {
+      where: { file: source.name },
+      hint,
+    },
+  );
 }
 
 /** Throws `CorruptError` if the root page is lost. Nothing is known then, and every count would read as 0. */

@@ -107,16 +107,18 @@ function openLocked(path: string, lockFlag: number): Attempt {
   }
 }
 
+/**
+ * Returns the error for a file that a running etcd has locked. `holder` names the process if the lock can also be that
+ * of another program.
+ */
+export function lockedByEtcd(path: string, hint = 'stop that etcd first', holder?: string): RefusedError {
+  const reason = holder === undefined ? ': an etcd is running on it' : ` by ${holder}: a running etcd?`;
+  return new RefusedError('lock.held', `${path} is locked${reason}`, { where: { file: path }, hint });
+}
+
 function lockHeld(path: string): RefusedError {
-  const holder = describeHolder(path);
-  return new RefusedError(
-    'lock.held',
-    `${path} is locked by ${holder ?? 'another process'}: a running etcd?`,
-    {
-      where: { file: path },
-      hint: 'stop that etcd first, or ask it over its API, with etcdkit ctl defrag or etcdkit save',
-    },
-  );
+  const hint = 'stop that etcd first, or ask it over its API, with etcdkit ctl defrag or etcdkit save';
+  return lockedByEtcd(path, hint, describeHolder(path) ?? 'another process');
 }
 
 /** Returns whether any process holds a lock on the file. Returns false if the system does not show it. */

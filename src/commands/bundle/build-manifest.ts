@@ -14,7 +14,7 @@ import { checkFacts, hashFacts } from '../../check/manifest-facts.ts';
 import type { VerifyReport } from '../../check/report.ts';
 import { listVerifyWarnings } from '../../check/verdict-text.ts';
 import { verify } from '../../check/verify.ts';
-import { CorruptError, ignoreDamage, ToolError } from '../../errors.ts';
+import { CorruptError, ignoreDamage } from '../../errors.ts';
 import { listSegments } from '../../format/wal/reader.ts';
 import type { Context } from '../../context.ts';
 import type { OpenedInput } from '../../input/input.ts';
@@ -42,6 +42,7 @@ import { readSchemaLeniently } from '../../datadir/schema-reader.ts';
 import { ignoreDataError, isDataError } from '../../replay/base.ts';
 import { type SchemaState, schemaVersionOf } from '../../store/schema/state.ts';
 import { hashkvCommand } from '../hashkv/command.ts';
+import { changedWhileRead } from '../../store/database.ts';
 
 export interface ManifestOptions {
   path: string;
@@ -223,10 +224,10 @@ async function check(
     progress: progress?.(`checking ${name}`),
   });
   if (report.verdict !== 'CHANGED WHILE READ') return report;
-  throw new ToolError('backup.changing', `${name} changed while it was read`, {
-    where: { file: name },
-    hint: `if a server runs on it: ${sh`etcdkit bundle create ${argument(name)} --endpoints URL -o NAME.tar.gz`}`,
-  });
+  throw changedWhileRead(
+    { source: { name } },
+    `if a server runs on it: ${sh`etcdkit bundle create ${argument(name)} --endpoints URL -o NAME.tar.gz`}`,
+  );
 }
 
 function listDamage(

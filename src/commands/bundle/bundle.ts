@@ -42,6 +42,8 @@ import {
 import { deliver, type Destination } from '../../output/delivery.ts';
 import { assertReadsBack, type ExpectedPart } from '../../output/read-back.ts';
 import { copyRunningMember, fetchDatabase } from '../../output/running-member.ts';
+import { changedWhileRead } from '../../store/database.ts';
+import { lockedByEtcd } from '../../base/fs/lock.ts';
 
 /** File format of a bundle. The format `db.gz` holds only the database and has no manifest. */
 export type Container = ArchiveFormat;
@@ -158,10 +160,10 @@ function stopped(path: string, walDir: string | undefined, source: string): Give
 }
 
 function inUse(source: string, directory: string): RefusedError {
-  return new RefusedError('lock.held', `${source} is locked: an etcd is running on it`, {
-    where: { file: source },
-    hint: `fetch the database from the server: ${sh`etcdkit bundle create ${argument(directory)} --endpoints URL -o NAME.tar.gz`}`,
-  });
+  return lockedByEtcd(
+    source,
+    `fetch the database from the server: ${sh`etcdkit bundle create ${argument(directory)} --endpoints URL -o NAME.tar.gz`}`,
+  );
 }
 
 /** Writes the server's backup to `scratch`, together with the WAL from `path` if that is set. */
@@ -266,8 +268,5 @@ async function* readPart(
 }
 
 function changed(path: string): ToolError {
-  return new ToolError('backup.changing', `${path} changed while it was bundled`, {
-    where: { file: path },
-    hint: 'if a server is running on it, add --endpoints URL',
-  });
+  return changedWhileRead({ source: { name: path } }, 'if a server is running on it, add --endpoints URL');
 }

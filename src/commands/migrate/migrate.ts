@@ -9,14 +9,14 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { closing } from '../../base/closing.ts';
-import { isLockedByOther, isSegmentLocked, type Lock } from '../../base/fs/lock.ts';
+import { isLockedByOther, isSegmentLocked, type Lock, lockedByEtcd } from '../../base/fs/lock.ts';
 import { readFileIdentity } from '../../base/fs/open-file-holders.ts';
 import { commit, stagedList, type StagedFile } from '../../base/fs/staging.ts';
 import { argument, sh } from '../../base/text/shell.ts';
 import { Pacer } from '../../base/work/pacer.ts';
 import { restoreCommand } from '../../check/advice.ts';
 import { checkAgreement } from '../../check/agreement.ts';
-import { CorruptError, type FindingSink, RefusedError, throwDamage, ToolError } from '../../errors.ts';
+import { CorruptError, type FindingSink, throwDamage, ToolError } from '../../errors.ts';
 import { DATABASE_NAME, MEMBER_DIRECTORY, SNAP_DIRECTORY, WAL_DIRECTORY } from '../../format/datadir.ts';
 import { assertMetas } from '../../format/bolt/meta.ts';
 import { checkLastCommit } from '../../format/bolt/last-commit.ts';
@@ -283,26 +283,19 @@ async function lockMember(
 ): Promise<Lock | undefined> {
   const { timeout: timeoutMs, noLock, dryRun } = options;
   if (dryRun) {
-    if (isLockedByOther(paths.database)) throw lockedError(paths.database);
+    if (isLockedByOther(paths.database)) throw lockedByEtcd(paths.database, undefined, 'another process');
     assertNoWriter(paths.database, readFileIdentity(paths.database));
   }
   const lock = dryRun ? undefined : await lockDatabase(paths.database, { timeoutMs, noLock }, context);
   try {
     if (existsSync(paths.walDir))
       for (const { path } of listSegments(paths.walDir).segments)
-        if (isSegmentLocked(path)) throw lockedError(path);
+        if (isSegmentLocked(path)) throw lockedByEtcd(path, undefined, 'another process');
     return lock;
   } catch (error) {
     lock?.release();
     throw error;
   }
-}
-
-function lockedError(path: string): RefusedError {
-  return new RefusedError('lock.held', `${path} is locked by another process: a running etcd?`, {
-    where: { file: path },
-    hint: 'stop that etcd first',
-  });
 }
 
 /** Stages and commits the new files. The old ones are kept until the new ones are verified. */

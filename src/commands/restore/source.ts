@@ -5,7 +5,7 @@ import { CorruptError, ToolError, UnsupportedError } from '../../errors.ts';
 import { type Backup, readBackup, TRAILER_SIZE } from '../../format/backup/trailer.ts';
 import { BoltFile } from '../../format/bolt/file.ts';
 import { readMetas } from '../../format/bolt/meta.ts';
-import type { Database } from '../../store/database.ts';
+import { changedWhileRead, type Database } from '../../store/database.ts';
 import { DigestCheck } from '../../store/digest-check.ts';
 import { readFileParts } from '../../store/file-parts.ts';
 import { newestRevision } from '../../store/mvcc/newest-revision.ts';
@@ -71,10 +71,10 @@ export class RequiredDigest {
       now.ino === fstatSync(fd, { bigint: true }).ino
     )
       return;
-    throw new ToolError('backup.changing', `${name} changed while it was read`, {
-      where: { file: name },
-      hint: 'restore from a copy that is not being written; for a running member, use: etcdkit ctl --host snapshot save FILE',
-    });
+    throw changedWhileRead(
+      { source: { name } },
+      'restore from a copy that is not being written; for a running member, use: etcdkit ctl --host snapshot save FILE',
+    );
   }
 
   close(): void {

@@ -8,6 +8,7 @@ import { Pacer } from '../../base/work/pacer.ts';
 import { type FindingSink, isInaccessible, ToolError } from '../../errors.ts';
 import { listSegments, type WalEvent, WalReader, type Segment } from '../../format/wal/reader.ts';
 import type { Context } from '../../context.ts';
+import { changedWhileRead } from '../../store/database.ts';
 
 /** A listing of a WAL directory. */
 export interface OpenWal {
@@ -106,13 +107,10 @@ export async function walkWal(
     if (!(error instanceof ToolError) || !isInaccessible(error) || !isMoving()) throw error;
     hasChanged = true;
   }
-  if (hasChanged) throw changing(log.walDir);
+  if (hasChanged)
+    throw changedWhileRead(
+      { source: { name: log.walDir } },
+      'run the command again; the output so far is valid',
+    );
   return reader;
-}
-
-function changing(walDir: string): ToolError {
-  return new ToolError('backup.changing', `CHANGED WHILE READ: an etcd is writing to ${walDir}`, {
-    where: { file: walDir },
-    hint: 'run the command again; the output so far is valid',
-  });
 }

@@ -2,12 +2,12 @@
 import type { Source } from '../../base/fs/source.ts';
 import { compareBytes } from '../../base/bytes/order.ts';
 import type { Pacer } from '../../base/work/pacer.ts';
-import { ToolError } from '../../errors.ts';
 import { type BulkOutput, BulkWriter } from '../../format/bolt/bulk.ts';
 import { BoltFile } from '../../format/bolt/file.ts';
 import type { BackendView, DurableView, FileStream } from '../../store/backend/backend.ts';
 import { GatheredLeaves, type GatheredLeavesOptions } from '../../store/backend/gathered-leaves.ts';
 import type { LeafSource } from '../../store/backend/leaf-source.ts';
+import { changedWhileRead } from '../../store/database.ts';
 
 const CHUNK_SIZE = 128 << 10;
 
@@ -87,7 +87,7 @@ export class RowsView implements DurableView {
     const output = {
       write: (bytes: Uint8Array, at: number): void => {
         if (at > 0) written.push(bytes.slice());
-        else if (compareBytes(bytes, metas) !== 0) throw changing(this.#options.name);
+        else if (compareBytes(bytes, metas) !== 0) throw changedWhileRead({ source: this.#options });
       },
     };
     for (const _ of packPages(this.leaves(), output, this.#options)) {
@@ -95,10 +95,6 @@ export class RowsView implements DurableView {
       written = [];
     }
   }
-}
-
-function changing(file: string): ToolError {
-  return new ToolError('backup.changing', `${file} changed while it was read`, { where: { file } });
 }
 
 /**

@@ -9,7 +9,7 @@ import { makeTemporaryDirectory } from '../../base/fs/temporary-directory.ts';
 import { Pacer } from '../../base/work/pacer.ts';
 import { advised } from '../../check/advice.ts';
 import { checkSize } from '../../check/database.ts';
-import { RefusedError, UsageError, throwDamage } from '../../errors.ts';
+import { UsageError, throwDamage } from '../../errors.ts';
 import { plainContext } from '../../context.ts';
 import { openInput, type OpenedInput } from '../../input/input.ts';
 import { readWalOwner } from '../../datadir/identity.ts';
@@ -36,6 +36,7 @@ import { shortestTtl } from '../lessor.ts';
 import type { Stats } from '../monitor/stats.ts';
 import type { ServerTarget } from '../target.ts';
 import { storageVersionOf } from '../versions.ts';
+import { lockedByEtcd } from '../../base/fs/lock.ts';
 import { MountBackend } from './mount-backend.ts';
 import { MountCore } from './mount-core.ts';
 
@@ -116,11 +117,10 @@ export async function startMount(
 
 function assertStopped(input: OpenedInput): void {
   if (!input.isLocked()) return;
-  const path = input.files.database;
-  throw new RefusedError('lock.held', `${path} is locked: an etcd is running on it`, {
-    where: { file: path },
-    hint: 'save a backup, and serve that: etcdkit snapshot save --endpoints URL -o FILE',
-  });
+  throw lockedByEtcd(
+    input.files.database,
+    'save a backup, and serve that: etcdkit snapshot save --endpoints URL -o FILE',
+  );
 }
 
 async function mount(

@@ -6,7 +6,7 @@ import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { entryAt, listNames } from '../../base/fs/directory.ts';
 import type { Disk } from '../../base/fs/disk.ts';
-import { isSegmentLocked, type Lock, lockExclusive } from '../../base/fs/lock.ts';
+import { isSegmentLocked, type Lock, lockedByEtcd, lockExclusive } from '../../base/fs/lock.ts';
 import { removeTree } from '../../base/fs/staging.ts';
 import { isTemporaryName } from '../../base/fs/temporary-name.ts';
 import { argument, sh } from '../../base/text/shell.ts';
@@ -137,11 +137,8 @@ function makeDirectories(path: string, disk: Disk): void {
 /** Throws `lock.held` if a segment is locked. A running etcd locks the segments that it may still need. */
 function assertLogUnlocked(walDir: string): void {
   for (const name of listNames(walDir)) {
-    if (!parseSegmentName(name) || !isSegmentLocked(join(walDir, name))) continue;
-    throw new RefusedError('lock.held', `${join(walDir, name)} is locked: an etcd is running on it`, {
-      where: { file: walDir },
-      hint: 'stop that etcd first',
-    });
+    const path = join(walDir, name);
+    if (parseSegmentName(name) && isSegmentLocked(path)) throw lockedByEtcd(path);
   }
 }
 
