@@ -85,7 +85,7 @@ function sumByName(lines: readonly ByteLine[]): ByteLine[] {
 /** Returns the report for a `file` that changed during every attempt. */
 export function changed(path: string, kind: InputKind, file: string): VerifyReport {
   return {
-    ...unreadable(path, kind, changedWhileRead({ source: { name: file } })),
+    ...unreadable(path, kind, changedWhileRead({ source: { name: file }, tries: TRIES })),
     verdict: 'CHANGED WHILE READ',
     damageCount: 0,
     next: { step: { kind: 'save-running' } },

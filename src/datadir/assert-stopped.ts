@@ -1,7 +1,7 @@
 /** Rejects the files of a running member. */
 import { dirname, join, resolve } from 'node:path';
 import { isLockedByOther, isSegmentLocked, lockedByEtcd } from '../base/fs/lock.ts';
-import { RefusedError, ToolError } from '../errors.ts';
+import { type RefusedError, ToolError } from '../errors.ts';
 import { WAL_DIRECTORY } from '../format/datadir.ts';
 import { listSegments } from '../format/wal/reader.ts';
 import { levelLockPath } from './locate.ts';

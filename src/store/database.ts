@@ -87,17 +87,12 @@ export function assertUnchanged(database: Database): void {
 
 /** Returns the error for a file that was modified while it was read. */
 export function changedWhileRead(
-  { source }: { source: Pick<Source, 'name'> },
+  { source, tries }: { source: Pick<Source, 'name'>; tries?: number },
   hint = 'take a backup from the running member: etcdkit ctl --host snapshot save FILE',
 ): ToolError {
-  return new ToolError(
-    'backup.changing',
-    `CHANGED WHILE READ: another process is writing to ${source.name}`,
-    {
-      where: { file: source.name },
-      hint,
-    },
-  );
+  const repeated = tries === undefined ? '' : `, ${tries} times in a row`;
+  const message = `CHANGED WHILE READ: another process wrote to ${source.name}${repeated}`;
+  return new ToolError('backup.changing', message, { where: { file: source.name }, hint });
 }
 
 /** Throws `CorruptError` if the root page is lost. Nothing is known then, and every count would read as 0. */

@@ -12,7 +12,7 @@ import { temporaryPath } from '../../base/fs/temporary-name.ts';
 import { argument, sh } from '../../base/text/shell.ts';
 import { Pacer } from '../../base/work/pacer.ts';
 import type { EndpointOptions } from '../../client/with-client.ts';
-import { RefusedError, ToolError, UsageError } from '../../errors.ts';
+import { RefusedError, type ToolError, UsageError } from '../../errors.ts';
 import {
   type ArchiveFile,
   type ArchiveFormat,

@@ -2,7 +2,9 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import { createServer as createTlsServer } from 'node:https';
+import { syncBuiltinESMExports } from 'node:module';
 import { connect } from 'node:net';
+import os from 'node:os';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { plainContext } from '../../../src/context.ts';
@@ -37,9 +39,15 @@ test('takes the endpoint, the region and the keys from a profile', async (t) => 
 
 test('asks for HOME instead of setting it', async (t) => {
   await S3Stub.start(t);
-  setVariables(t, { HOME: '' });
+  setVariables(t, { HOME: undefined });
+  const { mock } = t.mock.method(os, 'homedir', () => assert.fail('the user is not in /etc/passwd'));
+  syncBuiltinESMExports();
+  t.after(() => {
+    mock.restore();
+    syncBuiltinESMExports();
+  });
   await assert.rejects(sizeOfObject(), { code: 's3.failed', hint: /set HOME/ });
-  assert.equal(process.env['HOME'], '');
+  assert.equal(process.env['HOME'], undefined);
 });
 
 test('prefers keys in variables to a profile', async (t) => {

@@ -31,7 +31,7 @@ test('fails if the rows change between the two passes', async () => {
     () => {
       for (const chunk of chunks) sentBytes += chunk.length;
     },
-    { code: 'backup.changing', message: /writing to some\.db$/ },
+    { code: 'backup.changing', message: /wrote to some\.db$/ },
   );
   assert.ok(sentBytes < sizeBytes);
 });
