@@ -201,7 +201,8 @@ export class LocalMember {
   async look({ isQuick = false, further = [] as readonly string[] } = {}): Promise<ClusterModel> {
     const earlier = (this.model as ClusterModel | undefined)?.peers ?? [];
     const peerUrls = [...new Set([...this.#options.peerUrls, ...further, ...earlier.map(({ url }) => url)])];
-    const facts = await gatherFacts(this.reload(), { ...this.#options, peerUrls, isQuick }, this.#context);
+    const depth = isQuick ? 'answers' : 'checks';
+    const facts = await gatherFacts(this.reload(), { ...this.#options, peerUrls, depth }, this.#context);
     // Without this member, the quorum has no voter to spare for another hash.
     for (const { url, status } of facts.isRunning ? [] : facts.peers)
       if (status) status.hash ??= earlier.find((peer) => peer.url === url)?.status?.hash;

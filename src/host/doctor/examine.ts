@@ -1,12 +1,9 @@
-/** Gathers and diagnoses the facts of this host, or replays recorded ones. */
+/** Finds the members of this host and diagnoses their facts, or replays recorded ones. */
 import { openFile, readAt } from '../../base/fs/source.ts';
 import { plural } from '../../base/text/humanize.ts';
 import { ToolError, UsageError } from '../../errors.ts';
-import { formatId } from '../../format/ids.ts';
 import { diagnose, type Diagnosis } from './diagnosis.ts';
-import type { DoctorFacts } from './facts.ts';
 import { gatherFacts, type GatherOptions } from './gather.ts';
-import { modelOf } from './model.ts';
 import { parseFacts } from './saved-facts.ts';
 import {
   assertDataReachable,
@@ -19,23 +16,15 @@ import {
 import { type ClientFiles, type Host, selectorOf } from '../host.ts';
 import { NEW_NODE_HINT } from '../new-node.ts';
 import type { Context } from '../../context.ts';
-import { openInput } from '../../input/input.ts';
-import { listDivergingChanges } from '../../datadir/divergence.ts';
-import { membershipDifferences } from '../../datadir/membership.ts';
-import { obstaclesAsIs } from '../../datadir/upgrade.ts';
-import { formatMinor, traitsOf } from '../../store/versions.ts';
 import { parseUrls } from '../../format/urls.ts';
 import { flagText } from '../../ui/flags.ts';
 import { type ExamineOptions, readHostOptions } from '../options.ts';
-import { addUnusableKeys } from './gather/encryption.ts';
-import { addUsage, needsUsage } from './gather/usage.ts';
-import { readUpgradeInput } from '../../inspect/upgrade-input.ts';
 
 const FACTS_BYTES_MAX = 4 << 20;
 /** The longest delay of a timer. */
 const TIMEOUT_MS_MAX = 2 ** 31 - 1;
 
-export interface DiagnosisOptions extends HostOptions, Omit<GatherOptions, 'isQuick'> {
+export interface DiagnosisOptions extends HostOptions, Omit<GatherOptions, 'depth'> {
   /** The files of a client, for a host that has none which etcd accepts. */
   client?: ClientFiles | undefined;
 }
@@ -76,8 +65,10 @@ function prepareHost(host: Host, options: DiagnosisOptions): Host {
 /** Diagnoses each member of the host, and returns the diagnosis of the one to repair first. */
 export async function diagnoseHost(options: DiagnosisOptions, context: Context): Promise<Diagnosis> {
   const all: Diagnosis[] = [];
-  for (const host of findMembersOrAdvise(options))
-    all.push(await diagnoseMember(prepareHost(host, options), options, context));
+  for (const host of findMembersOrAdvise(options)) {
+    const facts = await gatherFacts(prepareHost(host, options), { ...options, depth: 'content' }, context);
+    all.push(diagnose(withoutSecrets(facts)));
+  }
   const worst = all.toSorted((a, b) => urgencyOf(b) - urgencyOf(a))[0]!;
   if (all.length === 1) return worst;
   const installations = all.map((one) => ({ name: selectorOf(one.facts.host), state: stateOf(one) }));
@@ -107,56 +98,11 @@ function stateOf({ verdict, cause, warnings }: Diagnosis): string {
   return warnings.length > 0 ? `${verdict}, with ${plural(warnings.length, 'warning')}` : verdict;
 }
 
-async function diagnoseMember(host: Host, options: DiagnosisOptions, context: Context): Promise<Diagnosis> {
-  const facts = await gatherFacts(host, options, context);
-  const { notice: _, ...quiet } = context;
-  const model = modelOf(facts);
-  if (model.absent.length > 0 || !facts.status?.reads) await unlessUnreadable(addStaleMembers(facts, quiet));
-  if (needsUsage(model)) await unlessUnreadable(addUsage(facts, quiet));
-  if (host.kind === 'kubeadm' && facts.status?.reads)
-    await unlessUnreadable(addUnusableKeys(facts, host, context));
-  return diagnose(withoutSecrets(facts));
-}
-
 /** Diagnoses the facts in the output of `doctor --json`. Throws `usage` and `io.` errors. */
 export function replayFacts(path: string): Diagnosis {
   using source = openFile(path);
   const json = Buffer.from(readAt(source, 0, Math.min(source.size, FACTS_BYTES_MAX))).toString();
   return diagnose(parseFacts(json, path));
-}
-
-/** The other checks name damage, and a missing permission. */
-async function unlessUnreadable(work: Promise<void>): Promise<void> {
-  try {
-    await work;
-  } catch (error) {
-    if (!(error instanceof ToolError) || error.code === 'interrupted') throw error;
-  }
-}
-
-/** Adds the wrong rows that etcd 3.6 and later take their members from, and drops those members from the facts. */
-async function addStaleMembers(facts: DoctorFacts, context: Context): Promise<void> {
-  const { host, settings, store } = facts;
-  const version = { major: 3, minor: settings.minor };
-  if (!settings.minor || traitsOf(version).usesV2Store || store.wal !== 'used' || store.damage) return;
-  using input = await openInput(host.dataDir, { walDir: host.walDir }, context);
-  const { member } = await readUpgradeInput(input, () => {});
-  if (member === undefined || member instanceof ToolError) return;
-  const proof = obstaclesAsIs(version, member.state)
-    .filter(({ kind }) => kind === 'membership' || kind === 'marked-removed')
-    .map(({ message }) => message);
-  if (proof.length === 0) return;
-  const canFix = listDivergingChanges(version, member.state, { hasFix: true }).length === 0;
-  const fix = canFix ? ({ kind: 'migrate', version: formatMinor(version) } as const) : undefined;
-  facts.local = facts.local.filter(({ id }) => id !== 'data-incompatible');
-  facts.local.push({ id: 'stale-members', level: 'cause', proof, fix });
-  const goneIds = membershipDifferences(member.state).flatMap(({ id, is }) =>
-    is === 'gone' ? formatId(id) : [],
-  );
-  const goneUrls = store.members.flatMap(({ id, peerUrls }) => (goneIds.includes(id) ? peerUrls : []));
-  facts.peers = facts.peers.filter(({ url, reach }) => reach === 'answers' || !goneUrls.includes(url));
-  for (const list of [store, ...facts.peers])
-    list.members = list.members.filter(({ id }) => !goneIds.includes(id));
 }
 
 /** A template can put a key in the place of its path, as PEM or as base64 of that. A lost line break can add a token to a path. */

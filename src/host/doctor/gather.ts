@@ -1,10 +1,11 @@
 /**
  * Gathers the facts in fixed stages: the files, the answers and the local checks, the full check of the files if etcd
- * fails without a local fault, and the hashes. It changes nothing.
+ * fails without a local fault, the hashes, and the content of the database if the advice depends on it. It changes nothing.
  */
 import { setMaxListeners } from 'node:events';
 import { dirname } from 'node:path';
 import { Pacer } from '../../base/work/pacer.ts';
+import { ToolError } from '../../errors.ts';
 import { parseId } from '../../format/ids.ts';
 import { isLoopbackUrl } from '../../format/urls.ts';
 import type { Context } from '../../context.ts';
@@ -26,13 +27,16 @@ import { isBridged, readMachine } from '../machine.ts';
 import { findMountPoint } from '../mounts.ts';
 import { initialMembersOf, isSwitchedOn, settingText } from '../settings/launch.ts';
 import type { DoctorFacts, LocalFault } from './facts.ts';
+import { addUnusableKeys } from './gather/encryption.ts';
 import { compactTime } from './gather/nearby.ts';
 import { type Observation, observe } from './gather/observation.ts';
 import { peerUrlsIn } from './gather/peers.ts';
 import type { PeerAnswer } from './gather/probes.ts';
+import { addStaleMembers } from './gather/stale-members.ts';
 import { addHashes, type HashSource, markLaggards } from './gather/status.ts';
 import { readStop } from './gather/stop.ts';
 import { addVerification, CRASH_LOOP, storeOf } from './gather/store.ts';
+import { addUsage, needsUsage } from './gather/usage.ts';
 import { findLocalFaults } from './local.ts';
 import { canEtcdWrite } from './local/permissions.ts';
 import { readDiskSpace } from './local/storage.ts';
@@ -48,8 +52,8 @@ export interface GatherOptions {
   peerUrls: readonly string[];
   /** Whether to compare the hashes of the members without other evidence of a divergence. */
   isCompareAsked: boolean;
-  /** Whether to leave out the full check and the hashes. */
-  isQuick?: boolean;
+  /** The last stage: `answers` leaves out the full check and the hashes, and `checks` the content of the database. */
+  depth: 'answers' | 'checks' | 'content';
 }
 
 export async function gatherFacts(
@@ -57,21 +61,46 @@ export async function gatherFacts(
   options: GatherOptions,
   context: Context,
 ): Promise<DoctorFacts> {
+  const facts = await observeOneRun(host, options, context);
+  if (options.depth === 'content') await addContent(facts, host, context);
+  return facts;
+}
+
+async function observeOneRun(host: Host, options: GatherOptions, context: Context): Promise<DoctorFacts> {
   const { signal } = context;
+  const hasChecks = options.depth !== 'answers';
   if (signal) setMaxListeners(0, signal);
   for (let attempt = 1; ; attempt++) {
     const seen = await observe(host, { ...options, signal });
     const facts = factsOf(seen, options);
     const led = statusesOf(modelOf(facts)).filter(({ role }) => role !== 'none');
     await markLaggards(led, seen.access.client);
-    if (!options.isQuick && needsVerification(facts, seen)) await addVerification(facts, seen, context);
-    if (!options.isQuick) await compareContents(facts, seen, context);
+    if (hasChecks && needsVerification(facts, seen)) await addVerification(facts, seen, context);
+    if (hasChecks) await compareContents(facts, seen, context);
     // An interruption makes every request fail.
     new Pacer({ signal }).check();
     // The facts must not mix two runs of etcd.
     const isSameRun = !seen.machine || (await readMachine(seen.host))?.pid === seen.machine.pid;
     if (isSameRun) return facts;
     if (attempt === ATTEMPTS_MAX) return { ...facts, unobserved: CRASH_LOOP };
+  }
+}
+
+async function addContent(facts: DoctorFacts, host: Host, context: Context): Promise<void> {
+  const { notice: _, ...quiet } = context;
+  const model = modelOf(facts);
+  if (model.absent.length > 0 || !facts.status?.reads) await unlessUnreadable(addStaleMembers(facts, quiet));
+  if (needsUsage(model)) await unlessUnreadable(addUsage(facts, quiet));
+  if (host.kind === 'kubeadm' && facts.status?.reads)
+    await unlessUnreadable(addUnusableKeys(facts, host, context));
+}
+
+/** The other checks name damage, and a missing permission. */
+async function unlessUnreadable(work: Promise<void>): Promise<void> {
+  try {
+    await work;
+  } catch (error) {
+    if (!(error instanceof ToolError) || error.code === 'interrupted') throw error;
   }
 }
 
