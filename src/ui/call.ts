@@ -27,6 +27,7 @@ import {
 
 export interface CallDefinition extends Pick<Command, 'flags' | 'operands' | 'isComparison'> {
   load(): Promise<(...parameters: never[]) => Promise<unknown>>;
+  inputCount?: number;
   callbacks?: readonly string[];
   skipsDamage?: boolean;
 }
@@ -40,9 +41,6 @@ interface CallRequest {
   /** Receives each notice that is not routine. */
   notices: string[];
 }
-
-/** The options and the context follow the inputs. */
-const TRAILING_PARAMETER_COUNT = 2;
 
 /** Runs an operation. Its result, errors, findings and log name each input as it was given, even if it was unpacked. */
 export async function callOperation(
@@ -108,7 +106,7 @@ export async function callFromLibrary(
   parameters: readonly unknown[],
   callbacks: object,
 ): Promise<unknown> {
-  const inputCount = (await definition.load()).length - TRAILING_PARAMETER_COUNT;
+  const { inputCount = 1 } = definition;
   const inputs = Array.from({ length: inputCount }, (_, index) => parameters[index]);
   const { min, max, areInputs = false, flags: standIns } = definition.operands;
   const isOptional = min === 0 && standIns === undefined;

@@ -22,7 +22,7 @@ import {
 import { DamageReport } from './print/damage.ts';
 import { chooseFormat, type ResultText, writeResult } from './print/printer.ts';
 
-/** An operation: `(...inputs, options, context)`. No parameter may have a default, because their number is counted. */
+/** An operation: `(...inputs, options, context)`. */
 type Operation = (...parameters: never[]) => Promise<unknown>;
 
 type Inputs<Op extends Operation> = Parameters<Op> extends [...infer Head, unknown, Context] ? Head : never;
@@ -55,6 +55,11 @@ type Agreement<F extends Flags, Own> = [Unmatched<F, Own>] extends [never]
     : { 'a flag has another type than its option': never }
   : { 'only one of the flags and the options has': Unmatched<F, Own> };
 
+/** Requires the number of arguments before the options, unless it is 1. */
+type Counted<Op extends Operation> = Inputs<Op>['length'] extends 1
+  ? { inputCount?: 1 }
+  : { inputCount: Inputs<Op>['length'] };
+
 type RequiredNames<F extends Flags> = {
   [Name in keyof F]: F[Name] extends { isRequired: true } ? CamelCase<Name> : never;
 }[keyof F];
@@ -78,7 +83,9 @@ interface Definition<F extends Flags, Op extends Operation> extends Omit<
   flags: F;
   /** Imports the operation. */
   load(): Promise<Op>;
-  /** Returns the arguments before the options. Defaults to the first operand, if the operation takes one. */
+  /** Number of arguments before the options. Defaults to 1. */
+  inputCount?: number;
+  /** Returns those arguments. Defaults to the first operands. */
   inputs?(call: CommandCall<NoInfer<F>>): ReadonlyArray<string | readonly string[] | undefined>;
   /** The callbacks that a caller of the library may pass, besides `onFinding` and those of every function. */
   callbacks?: ReadonlyArray<keyof Options<NoInfer<Op>> & `on${string}`>;
@@ -153,6 +160,7 @@ type HasWarnings<Outcome> = Outcome extends Warned
 export function defineOperation<const F extends Flags, Op extends Operation>(
   definition: OperationDefinition<F, Op> &
     Agreement<NoInfer<F>, Options<NoInfer<Op>>> &
+    Counted<NoInfer<Op>> &
     HasWarnings<Result<NoInfer<Op>>>,
 ): Defined<LibraryParameters<F, Op>, Promise<Result<Op>>> & Callable<Op> {
   const command = defineCommand<F>({
@@ -187,7 +195,9 @@ export function defineOperation<const F extends Flags, Op extends Operation>(
 
 /** Defines a command that prints items while it reads. Its library function yields them, and keeps the input open meanwhile. */
 export function defineListing<const F extends Flags, Op extends Operation, Yielded = Item<Op>>(
-  definition: ListingDefinition<F, Op, Yielded> & Agreement<NoInfer<F>, Options<NoInfer<Op>>>,
+  definition: ListingDefinition<F, Op, Yielded> &
+    Agreement<NoInfer<F>, Options<NoInfer<Op>>> &
+    Counted<NoInfer<Op>>,
 ): Defined<LibraryParameters<F, Op>, AsyncIterable<Yielded>> {
   const command = defineCommand<F>({
     ...definition,
@@ -225,8 +235,9 @@ export function startCommand<F extends Flags, Op extends Operation>(
   definition: Definition<F, Op>,
   call: CommandCall<F>,
 ) {
-  const { flags, skipsDamage } = definition;
-  const inputs: readonly unknown[] = definition.inputs?.(call) ?? call.operands.slice(0, 1);
+  const { flags, skipsDamage, inputCount = 1 } = definition;
+  const inputs: readonly unknown[] =
+    definition.inputs?.(call) ?? Array.from({ length: inputCount }, (_, index) => call.operands[index]);
   let context: Context | undefined;
   const damage = new DamageReport((operand) => context?.newestBackups?.get(operand) ?? operand);
   const notices: string[] = [];

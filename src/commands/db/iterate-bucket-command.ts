@@ -33,6 +33,7 @@ export const dbIterateBucketCommand = defineListing({
   ],
   skipsDamage: true,
   load: async () => (await import('./iterate-bucket.ts')).iterateBucket,
+  inputCount: 2,
   inputs: ({ operands }) => [operands[0]!, operands.slice(1)],
   toItem,
   printer(call) {

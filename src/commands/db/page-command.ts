@@ -39,6 +39,7 @@ export const dbPageCommand = defineListing({
   ],
   skipsDamage: true,
   load: async () => (await import('./page.ts')).showPages,
+  inputCount: 2,
   inputs({ operands: [path, ...pages], flags }) {
     if (flags.all === pages.length > 0) throw new UsageError('usage', `give pages, or ${flagText('all')}`);
     return [path!, flags.all ? 'all' : pages];

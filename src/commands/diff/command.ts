@@ -54,7 +54,7 @@ export const diffCommand = defineListing({
     ['diff a.db b.db -w jsonl', 'print one JSON line per key'],
   ],
   load: async () => (await import('./diff.ts')).diff,
-  inputs: ({ operands }) => operands,
+  inputCount: 2,
   callbacks: ['onAuthChange'],
   skipsDamage: true,
   toItem: toDiffItem,

@@ -30,6 +30,7 @@ export const doctorCommand = defineOperation({
     ['doctor --root /mnt/disk', 'check the disk of a host that does not boot'],
   ],
   load: async () => (await import('./doctor.ts')).doctor,
+  inputCount: 0,
   text: (result, { flags }) => doctorText(result, { isReplay: flags.facts !== undefined }),
   status: ({ verdict }) => EXIT_STATUS[verdict],
 });

@@ -66,7 +66,7 @@ export const kvRestoreCommand = defineOperation({
   ],
   callbacks: ['onPreview'],
   load: async () => (await import('./kv-restore.ts')).kvRestore,
-  inputs: ({ operands }) => operands,
+  inputCount: 2,
   text(result, call) {
     // Without --quiet, the preview is printed before the first write.
     const preview = call.flags.quiet ? previewText(result) : '';

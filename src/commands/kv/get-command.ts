@@ -74,7 +74,7 @@ export const kvGetCommand = defineListing({
     ],
   ],
   load: async () => (await import('./get.ts')).kvGet,
-  inputs: ({ operands }) => operands.slice(0, 2),
+  inputCount: 2,
   skipsDamage: true,
   toItem: toStoredKey,
   printer(call) {

@@ -35,7 +35,7 @@ export const kvHistoryCommand = defineListing({
     ["kv history backup.db '' --prefix --from-rev 1200 --to-rev 1210", 'show all keys in a revision range'],
   ],
   load: async () => (await import('./history.ts')).kvHistory,
-  inputs: ({ operands }) => operands,
+  inputCount: 2,
   skipsDamage: true,
   toItem: toHistoryItem,
   printer: openHistory,

@@ -32,6 +32,7 @@ export const memberReplaceCommand = defineOperation({
   ],
   callbacks: ['onPlan', 'onConfirm', 'onStep'],
   load: async () => (await import('./replace.ts')).memberReplace,
+  inputCount: 0,
   text: replaceText,
   async run(call, { perform, print }) {
     const dialogue = await openDialogue(call, replacePlanText);

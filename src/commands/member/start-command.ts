@@ -16,6 +16,7 @@ export const memberStartCommand = defineOperation({
   examples: [['member start', 'check the data, ask, and start the member']],
   callbacks: ['onPlan', 'onConfirm', 'onStep'],
   load: async () => (await import('./control.ts')).memberStart,
+  inputCount: 0,
   text: (result) => controlText(result, 'start'),
   async run(call, { perform, print }) {
     const dialogue = await openDialogue(call, (plan: MemberControlPlan) => controlPlanText(plan, 'start'));

@@ -23,6 +23,7 @@ export const memberStopCommand = defineOperation({
   examples: [['member stop', 'show the plan, ask, and stop the member']],
   callbacks: ['onPlan', 'onConfirm', 'onStep'],
   load: async () => (await import('./control.ts')).memberStop,
+  inputCount: 0,
   text: (result) => controlText(result, 'stop'),
   async run(call, { perform, print }) {
     const dialogue = await openDialogue(call, (plan: MemberControlPlan) => controlPlanText(plan, 'stop'));

@@ -45,7 +45,7 @@ export const saveCommand = defineOperation({
     ],
   ],
   load: async () => (await import('./save.ts')).save,
-  inputs: () => [],
+  inputCount: 0,
   text: (result, { flags }) => saveText(result, flags),
   async run(call, { perform, print }) {
     const { flags } = call;

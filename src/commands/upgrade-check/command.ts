@@ -53,7 +53,6 @@ export const upgradeCheckCommand = defineOperation({
     ['upgrade check backup.db --to 3.6', 'check whether 3.6 can start from a restored backup'],
   ],
   load: async () => (await import('./upgrade-check.ts')).upgradeCheck,
-  inputs: ({ operands }) => [operands[0]],
   text: (result, { flags }) => upgradeText(result, { isVerbose: flags.verbose }),
   status: ({ verdict }) => STATUSES[verdict],
 });
