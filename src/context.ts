@@ -13,6 +13,18 @@ export interface Log {
   warn(fields: object, message: string): void;
 }
 
+/** The facts that explain a failure of an input. They outlive its temporary files. */
+export interface InputRecord {
+  /** The operand, or the backup that was chosen for a folder of backups. */
+  path: string;
+  /** WAL directory, if it is outside the data directory. */
+  walDir?: string | undefined;
+  /** Whether the path existed when it was opened. If it is gone since, it was a temporary copy. */
+  wasThere?: boolean;
+  /** The fault of an unpacked file as a whole. */
+  cause?: ToolError | undefined;
+}
+
 export interface Context {
   log: Log;
   disk: Disk;
@@ -36,10 +48,8 @@ export interface Context {
   inputFlags?: ShellText | undefined;
   /** Longest silence of an S3 server in milliseconds, or 0 for no limit. Defaults to 30 seconds. */
   networkTimeoutMs?: number | undefined;
-  /** Receives the fault of each unpacked file by the name of its input, because a failure removes the file. */
-  fileCauses?: Map<string, ToolError>;
-  /** Receives the backup that was read for each folder of backups, by operand. */
-  newestBackups?: Map<string, string>;
+  /** The inputs that this call has opened, by operand. Only `input/input.ts` adds to it. */
+  inputs?: Map<string, InputRecord>;
   /** The archives and streams that are already unpacked, by operand. Only `sharingInputs` sets it. */
   unpacked?: Map<string, Promise<Disposable>>;
 }

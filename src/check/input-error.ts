@@ -1,28 +1,22 @@
 /**
  * The contract for bad inputs. A missing, foreign, truncated or damaged input fails every command with the same code
- * and the same sentence, whichever reader has met it first. The command line and the library pass each error through
- * this module, so an operation throws the error of its reader as it is.
+ * and the same sentence, whichever reader has met it first. An operation throws the error of its reader as it is. This
+ * file builds the final error once, from the record that `openInput` has made: its cause, class, hints and display names.
  */
+import { existsSync } from 'node:fs';
 import { relative, sep } from 'node:path';
 import { isFile, isThere } from '../base/fs/directory.ts';
 import { Pacer } from '../base/work/pacer.ts';
 import { affectedBy, CorruptError, type ErrorCode, ToolError } from '../errors.ts';
 import { kindOfPath, MEMBER_DIRECTORY, SNAP_DIRECTORY } from '../format/datadir.ts';
 import { splitArchivePath } from '../input/archive.ts';
-import type { Context } from '../context.ts';
-import { findFileCause, withCause } from '../input/file-cause.ts';
+import type { Context, InputRecord } from '../context.ts';
+import { findFileCause } from '../input/file-cause.ts';
 import { inputDisplayName } from '../input/input.ts';
 import { isNamedAsBackup } from '../input/layouts.ts';
 import { toLocalPath } from '../input/sources.ts';
 import { recognise } from '../datadir/paths.ts';
-import { advised } from './advice.ts';
-
-export interface NamedInputs {
-  /** The operands that the operation reads. */
-  operands: readonly string[];
-  /** WAL directory of the input, if it is outside its data directory. */
-  walDir?: string | undefined;
-}
+import { verifyCommand } from './advice.ts';
 
 /** Codes with which a reader rejects a path that is not what it expects. */
 const UNRECOGNISED: readonly ErrorCode[] = [
@@ -37,26 +31,57 @@ const UNRECOGNISED: readonly ErrorCode[] = [
   'recover.nothing',
 ];
 
-/** Returns the error that all commands give for this input, or `error` if no input is its cause. */
+/** The errors that this file has built. They are final. */
+const explained = new WeakSet<ToolError>();
+
+/** Returns a command's own hints for damage. It receives the general ones, without the suggestion of `verify`. */
+export type Adviser = (hints: string[]) => string[];
+
+/** Returns the error that all commands give for the input that has failed, with display names. */
 export async function explainInputError(
-  error: unknown,
-  { operands, walDir }: NamedInputs,
-  context: Pick<Context, 'signal' | 'fileCauses' | 'newestBackups'>,
+  thrown: unknown,
+  inputs: readonly InputRecord[],
+  { names, signal }: Pick<Context, 'names' | 'signal'>,
+  advise?: Adviser,
 ): Promise<unknown> {
+  if (thrown instanceof ToolError && explained.has(thrown)) return thrown;
+  const error = names.withDisplayPaths(thrown);
   if (!(error instanceof ToolError)) return error;
-  const paths = operands.map((operand) => context.newestBackups?.get(operand) ?? operand);
-  const operand = findFailedOperand(error, paths);
   const isAboutInput = error instanceof CorruptError || UNRECOGNISED.includes(error.code);
-  if (operand === undefined || !isAboutInput) return classified(error);
-  const name = inputDisplayName(operand);
-  const cause = context.fileCauses?.get(name) ?? (await findLocalCause(error, operand, context));
-  if (!cause || !explains(cause, error)) return advised(classified(error), name, walDir);
-  const explained = withCause(advised(error, name, walDir) as ToolError, cause);
-  return advised(classified(explained), name, walDir);
+  if (!isAboutInput) return error;
+  const input = findFailedInput(error, inputs);
+  const found = input && (input.cause ?? (await findLocalCause(error, input.path, signal)));
+  const cause = found && explains(found, error) ? names.withDisplayPaths(found) : undefined;
+  const fault = cause && !isSameDamage(cause, error) ? cause : error;
+  const isDamage = fault instanceof CorruptError || isFailedWrite(fault);
+  const isComplete = error instanceof CorruptError ? error.hint !== undefined && !advise : !isDamage;
+  if (fault === error && isComplete) return error;
+
+  const verify = input && isDamage ? verifyCommand(inputDisplayName(input.path), input.walDir) : undefined;
+  const hints = listHints(fault, error, advise ? undefined : verify);
+  const result = new (isDamage ? CorruptError : ToolError)(fault.code, fault.message, {
+    ...(fault.where && { where: fault.where }),
+    ...(fault.affects && { affects: fault.affects }),
+    hint: (advise && fault instanceof CorruptError ? advise(hints) : hints).join('\n'),
+    // etcdutl reports the first error as it is.
+    upstream: error.upstream ?? error.message,
+    cause: fault === error ? error.cause : error,
+  });
+  explained.add(result);
+  return result;
 }
 
-const classified = (error: ToolError): ToolError =>
-  isFailedWrite(error) ? new CorruptError(error.code, error.message, error) : error;
+/** Returns the hint of the fault, and that of the operation if both have met damage. `fallback` replaces a missing one. */
+function listHints(fault: ToolError, error: ToolError, fallback: string | undefined): string[] {
+  const hasBoth = fault !== error && fault instanceof CorruptError && error instanceof CorruptError;
+  const hints = hasBoth ? [fault.hint, error.hint ?? fallback] : [fault.hint ?? fallback];
+  return hints.filter((hint) => hint !== undefined);
+}
+
+function isSameDamage(cause: ToolError, error: ToolError): boolean {
+  const areDamage = cause instanceof CorruptError && error instanceof CorruptError;
+  return areDamage && cause.code === error.code && cause.message === error.message;
+}
 
 /** Returns whether the file is empty, or lacks the SHA-256 that its name promises. `verify` calls both damage. */
 function isFailedWrite({ code, where }: ToolError): boolean {
@@ -64,10 +89,13 @@ function isFailedWrite({ code, where }: ToolError): boolean {
 }
 
 /** Returns the input in which the error lies. An error without a file lies in the only input. */
-function findFailedOperand({ where }: ToolError, operands: readonly string[]): string | undefined {
+function findFailedInput({ where }: ToolError, records: readonly InputRecord[]): InputRecord | undefined {
+  const inputs = records.filter(({ path, wasThere }) => !wasThere || existsSync(path));
   const file = where?.file;
-  if (file === undefined) return new Set(operands).size === 1 ? operands[0] : undefined;
-  return operands.find((operand) => firstNameBelow(inputDisplayName(operand), file) !== '..');
+  if (file === undefined) return inputs.length === 1 ? inputs[0] : undefined;
+  const holdsFile = (path: string | undefined): boolean =>
+    path !== undefined && firstNameBelow(path, file) !== '..';
+  return inputs.find(({ path, walDir }) => holdsFile(inputDisplayName(path)) || holdsFile(walDir));
 }
 
 /** Returns the first name on the way from `directory` to `path`: empty for the same path, and `..` for one outside. */
@@ -77,7 +105,7 @@ const firstNameBelow = (directory: string, path: string): string => relative(dir
 async function findLocalCause(
   error: ToolError,
   operand: string,
-  { signal }: Pick<Context, 'signal'>,
+  signal: AbortSignal | undefined,
 ): Promise<ToolError | undefined> {
   const { where } = error;
   const path = where?.file !== undefined && isFile(where.file) ? where.file : toLocalPath(operand);

@@ -155,8 +155,7 @@ async function openContext(command: Command, call: CommandCall): ReturnType<Comm
     ...makeContext({ ...call, caller: command.name.replace(' ', '/') }),
     ...access,
     environment: call.environment,
-    fileCauses: new Map(),
-    newestBackups: new Map(),
+    inputs: new Map(),
   };
 }
 

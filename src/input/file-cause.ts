@@ -200,19 +200,3 @@ export async function findFileCause(file: SuspectFile, pacer: Pacer): Promise<To
 }
 
 const WHOLE_FILE_CODES: readonly ErrorCode[] = ['backup.prefix', 'backup.crlf', 'kind.empty', 'kind.unknown'];
-
-/** Returns `cause` in place of `error`. Damage keeps the operation's hint, and `--compat` its message. */
-export function withCause(error: ToolError, cause: ToolError): ToolError {
-  const { code, message, hint } = cause;
-  const isDamage = cause instanceof CorruptError;
-  if (isDamage && code === error.code && message === error.message && error instanceof CorruptError)
-    return error;
-  const hints = [hint, isDamage && error instanceof CorruptError ? error.hint : undefined];
-  return new (isDamage ? CorruptError : ToolError)(code, message, {
-    ...(cause.where && { where: cause.where }),
-    ...(cause.affects && { affects: cause.affects }),
-    hint: hints.filter((line) => line !== undefined).join('\n'),
-    cause: error,
-    upstream: error.upstream ?? error.message,
-  });
-}

@@ -3,9 +3,11 @@
  * LevelDB is copied to a bbolt file. All of these go into a temporary directory that the
  * returned `OpenedInput` owns. For a plain file, only the first bytes are read.
  *
- * Lower layers work with the real paths in the temporary directory. Their results, errors, findings and log lines pass
- * through `withDisplayPaths` or `context`, which replace those paths with the path that the user gave.
+ * Lower layers work with the real paths in the temporary directory. Their results, findings and log lines pass through
+ * `withDisplayPaths` or `context`, which replace those paths with the path that the user gave. Each input is recorded in
+ * the context, and `check/input-error.ts` builds the error of a failed call from that record.
  */
+import { existsSync } from 'node:fs';
 import { isAbsolute, join, relative, sep } from 'node:path';
 import { isDirectory, isFile, isThere } from '../base/fs/directory.ts';
 import { isLockedByOther } from '../base/fs/lock.ts';
@@ -26,7 +28,7 @@ import {
   type WalPaths,
 } from '../datadir/paths.ts';
 import { splitArchivePath, type PackedPath, findPackedPath } from './archive.ts';
-import type { Context } from '../context.ts';
+import type { Context, InputRecord } from '../context.ts';
 import { assertSound } from './damage.ts';
 import { childPath } from './folder-entry.ts';
 import type { Folder } from './folder.ts';
@@ -70,11 +72,12 @@ export async function openInput(
   options: InputOptions,
   context: Context,
 ): Promise<OpenedInput> {
+  const record = recordInput(operand, options, context);
   const input = await openOperand(operand, options, context);
   try {
     assertWalDirApplies(input, options);
     input.laterDeltas = await describeLaterDeltas(operand, context);
-    if (input.isUnpacked && context.fileCauses) await noteFileCause(input, context.fileCauses);
+    if (input.isUnpacked && context.inputs) record.cause = await findUnpackedCause(input);
     return input;
   } catch (error) {
     input[Symbol.dispose]();
@@ -82,12 +85,19 @@ export async function openInput(
   }
 }
 
-async function noteFileCause(input: OpenedInput, causes: Map<string, ToolError>): Promise<void> {
+/** Makes `operand` an input of the call. Only an operation that judges a path without opening it has to call this. */
+export function recordInput(operand: string, { walDir }: InputOptions, { inputs }: Context): InputRecord {
+  const record = inputs?.get(operand) ?? { path: operand, wasThere: existsSync(operand) };
+  record.walDir ??= walDir;
+  inputs?.set(operand, record);
+  return record;
+}
+
+async function findUnpackedCause(input: OpenedInput): Promise<ToolError | undefined> {
   const path = input.isFile ? input.path : memberDatabasePath(findMemberDir(input.path) ?? input.path);
   const { findFileCause } = await import('./file-cause.ts');
   const pacer = new Pacer({ signal: input.context.signal });
-  const cause = await findFileCause({ path, isUnpacked: true, isOfMember: !input.isFile }, pacer);
-  if (cause) causes.set(input.name, input.withDisplayPaths(cause));
+  return await findFileCause({ path, isUnpacked: true, isOfMember: !input.isFile }, pacer);
 }
 
 async function openOperand(operand: string, options: InputOptions, context: Context): Promise<OpenedInput> {
@@ -127,8 +137,8 @@ async function openOperand(operand: string, options: InputOptions, context: Cont
 async function takeNewest(operand: string, folder: Folder, context: Context): Promise<string | undefined> {
   if (folder.isMember) return undefined;
   assertNotGardenerFolder(folder);
-  const known = context.newestBackups?.get(operand);
-  if (known !== undefined) return known;
+  const record = context.inputs?.get(operand);
+  if (record && record.path !== operand) return record.path;
   const newest = await (await import('./newest-backup.ts')).chooseNewestBackup(operand, context);
   if (!newest) return undefined;
   const { path, count, doubt, deltas } = newest;
@@ -137,7 +147,7 @@ async function takeNewest(operand: string, folder: Folder, context: Context): Pr
     [choice, doubt, deltas].filter(Boolean).join('; '),
     doubt || deltas ? undefined : 'routine',
   );
-  context.newestBackups?.set(operand, path);
+  if (record) record.path = path;
   return path;
 }
 

@@ -25,7 +25,7 @@ import {
   withOptionNames,
 } from './options.ts';
 
-export interface CallDefinition extends Pick<Command, 'flags' | 'operands' | 'isComparison'> {
+export interface CallDefinition extends Pick<Command, 'flags' | 'operands'> {
   load(): Promise<(...parameters: never[]) => Promise<unknown>>;
   inputCount?: number;
   callbacks?: readonly string[];
@@ -68,19 +68,12 @@ export async function callOperation(
     context.notice?.(line, kind);
   };
   try {
-    return await names.withDisplayPaths(
-      operation(...inputs, named, withDisplayNames({ ...context, notice })),
-    );
+    const result = await operation(...inputs, named, withDisplayNames({ ...context, notice }));
+    return names.withDisplayPaths(result);
   } catch (error) {
-    if (!explainsErrors) throw error;
+    if (!explainsErrors) throw names.withDisplayPaths(error);
     const { explainInputError } = await import('../check/input-error.ts');
-    // In `restore`, the option `walDir` names an output.
-    const walDir = options['source-wal-dir' in definition.flags ? 'sourceWalDir' : 'walDir'] as
-      | string
-      | undefined;
-    // `save` takes its input as an option.
-    const operands = selectPaths(definition, inputs.length > 0 ? inputs : [options['dataDir']]);
-    throw await explainInputError(error, { operands, walDir }, context);
+    throw await explainInputError(error, [...(context.inputs?.values() ?? [])], context);
   }
 }
 
@@ -88,13 +81,6 @@ export async function callOperation(
 export function withNotices<Result>(result: Result, notices: readonly string[]): Result {
   const { warnings } = (result ?? {}) as Partial<Warned>;
   return warnings ? { ...result, warnings: [...new Set([...notices, ...warnings])] } : result;
-}
-
-/** Returns the arguments that name inputs. Others, such as a key, follow them. */
-function selectPaths({ operands, isComparison }: CallDefinition, inputs: readonly unknown[]): string[] {
-  if (operands.isNotInput) return [];
-  const paths = operands.areInputs || isComparison ? inputs.flat() : inputs.slice(0, 1);
-  return paths.filter((path) => typeof path === 'string');
 }
 
 /**
@@ -140,8 +126,7 @@ export function readLibraryOptions(flags: Flags, argument: unknown, callbacks: r
     ...(log && { log }),
     ...(onNotice && { notice: (line) => onNotice(line) }),
     ...(onProgress && { progress: (phase) => (done, total) => onProgress({ phase, done, total }) }),
-    fileCauses: new Map(),
-    newestBackups: new Map(),
+    inputs: new Map(),
   });
   new Pacer({ signal }).check();
   return { options, given, context };

@@ -239,7 +239,7 @@ export function startCommand<F extends Flags, Op extends Operation>(
   const inputs: readonly unknown[] =
     definition.inputs?.(call) ?? Array.from({ length: inputCount }, (_, index) => call.operands[index]);
   let context: Context | undefined;
-  const damage = new DamageReport((operand) => context?.newestBackups?.get(operand) ?? operand);
+  const damage = new DamageReport((operand) => context?.inputs?.get(operand)?.path ?? operand);
   const notices: string[] = [];
   return {
     damage,

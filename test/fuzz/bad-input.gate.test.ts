@@ -247,7 +247,7 @@ describe('bad input', () => {
       assert.ok(adviceText(report.next).length > 0);
 
       const explain = async (error: unknown): Promise<never> => {
-        throw await explainInputError(error, { operands: [path] }, CONTEXT);
+        throw await explainInputError(error, [{ path }], CONTEXT);
       };
       const ends = {
         status: await endOf('status', () => snapshotStatus(path, CONTEXT).catch(explain)),

@@ -2,6 +2,7 @@
 import type { Context } from '../../context.ts';
 import { UsageError } from '../../errors.ts';
 import { formatId } from '../../format/ids.ts';
+import { recordInput } from '../../input/input.ts';
 import type { BundleKind } from '../../input/manifest.ts';
 import type { Destination } from '../../output/delivery.ts';
 import { detectOutputForm } from '../../output/name.ts';
@@ -115,6 +116,7 @@ export async function bundleCreate(
   context: Context,
 ): Promise<BundleCreateResult> {
   const paths = [inputs ?? []].flat();
+  for (const path of paths) recordInput(path, options, context);
   const { environment } = context;
   const target = readTarget(options, context);
   // With a path, a variable alone selects no server.

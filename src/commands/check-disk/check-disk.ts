@@ -145,7 +145,7 @@ function readFileSystem(path: string): { type: number; bavail: number; bsize: nu
   try {
     if (statSync(path).isDirectory()) return statfsSync(path);
   } catch (error) {
-    throw ioError(error, { operation: 'open', path });
+    throw ioError(error, { operation: 'stat', path });
   }
   throw new ToolError('io.not-a-directory', `${path} is not a directory`, {
     where: { file: path },

@@ -10,7 +10,7 @@ import { Pacer } from '../../base/work/pacer.ts';
 import type { Context } from '../../context.ts';
 import { runningMember } from '../../datadir/assert-stopped.ts';
 import { UsageError } from '../../errors.ts';
-import { type OpenedInput, openInput } from '../../input/input.ts';
+import { type OpenedInput, openInput, recordInput } from '../../input/input.ts';
 import { requireLocalPath } from '../../input/operand.ts';
 import { assertAbsent, assertOutside } from '../../output/path.ts';
 import { assertDatabase, lockDatabase } from '../../output/rewrite/exclusive.ts';
@@ -64,6 +64,7 @@ export async function defrag(
   options: Filled<DefragOptions, 'timeout'>,
   context: Context,
 ): Promise<DefragResult> {
+  recordInput(path, {}, context);
   assertTarget(path, options);
   const { dryRun = false, noLock, timeout } = options;
   const isInPlace = options.output === undefined;

@@ -1,6 +1,10 @@
 /** Finds the reason why the input of a restore has failed, and the ways to restore it anyway. */
-import { argument, sh } from '../../base/text/shell.ts';
+import { Pacer } from '../../base/work/pacer.ts';
+import { verifyCommand } from '../../check/advice.ts';
+import { type Adviser, explainInputError } from '../../check/input-error.ts';
 import { CorruptError, ToolError } from '../../errors.ts';
+import { findFileCause } from '../../input/file-cause.ts';
+import type { OpenedInput } from '../../input/input.ts';
 import type { RequiredDigest } from './source.ts';
 
 interface Explained {
@@ -34,27 +38,29 @@ export function isInputDamage(error: unknown, path: string): error is ToolError 
   );
 }
 
-/** Adds the ways to restore a damaged file to the hint. */
-export function withRecoveryHint(error: ToolError, name: string): ToolError {
-  if (!(error instanceof CorruptError)) return error;
-  const next = `to see the damage: ${sh`etcdkit verify ${argument(name)}`}\nto restore the keys that are left, add --accept-loss`;
-  const { code, message, where = {}, hint, upstream = message } = error;
-  return new CorruptError(code, message, {
-    where,
-    upstream,
-    hint: hint
-      ? `${hint}
-${next}`
-      : next,
-    cause: error,
-  });
+/** Returns the final error of a damaged file, with the ways to restore it. */
+export function explainDamage(damage: ToolError, input: OpenedInput): Promise<unknown> {
+  return explainFile(damage, input, (hints) => [
+    ...hints,
+    `to see the damage: ${verifyCommand(input.name, undefined)}`,
+    'to restore the keys that are left, add --accept-loss',
+  ]);
 }
 
 /** Returns the error for a damaged file that was not recovered. The damage explains more than the failed recovery. */
-export function afterFailedRecovery(damage: unknown, failure: unknown): unknown {
-  if (!(failure instanceof ToolError) || !(damage instanceof ToolError)) return failure;
-  if (failure.code === 'recover.nothing') return damage;
-  if (failure.code !== 'recover.loss' || !(damage instanceof CorruptError)) return failure;
-  const { code, message, where = {}, upstream = message } = damage;
-  return new CorruptError(code, message, { where, upstream, hint: failure.hint!, cause: damage });
+export async function afterFailedRecovery(
+  damage: ToolError,
+  input: OpenedInput,
+  failure: unknown,
+): Promise<unknown> {
+  if (!(failure instanceof ToolError)) return failure;
+  if (failure.code === 'recover.nothing') return await explainFile(damage, input);
+  const isRefused = failure.code === 'recover.loss' && damage instanceof CorruptError;
+  return isRefused ? await explainFile(damage, input, () => [failure.hint!]) : failure;
+}
+
+async function explainFile(damage: ToolError, input: OpenedInput, advise?: Adviser): Promise<unknown> {
+  const { name, context } = input;
+  const cause = await findFileCause(input, new Pacer({ signal: context.signal }));
+  return await explainInputError(damage, [{ path: name, cause }], context, advise);
 }

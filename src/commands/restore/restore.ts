@@ -12,7 +12,6 @@ import { RefusedError } from '../../errors.ts';
 import { ALARM_TYPE } from '../../format/proto/rpcpb.ts';
 import type { Context } from '../../context.ts';
 import { openDamagedInput } from '../../input/damaged-input.ts';
-import { findFileCause, withCause } from '../../input/file-cause.ts';
 import { type OpenedInput, openInput, sharingInputs } from '../../input/input.ts';
 import { memberAround } from '../../datadir/locate.ts';
 import { describePeers } from '../../datadir/membership.ts';
@@ -24,7 +23,7 @@ import { describeLosses, describeRecovery, verdictJson } from '../../recovery/re
 import { type NewCluster, requestedBump } from './cluster.ts';
 import { rehearse, writeDatabase } from './database.ts';
 import { assertOptionsApply, openInputRecovery } from './directory.ts';
-import { afterFailedRecovery, findLikelyCause, isInputDamage, withRecoveryHint } from './explain.ts';
+import { afterFailedRecovery, explainDamage, findLikelyCause, isInputDamage } from './explain.ts';
 import { assertIncludedFree } from './included.ts';
 import { findUnstarted, withoutMembers } from './old-members.ts';
 import { planGivenTargets, planRestore } from './plan.ts';
@@ -122,11 +121,9 @@ async function restoreInput(input: OpenedInput, options: RestoreRequest): Promis
     return report;
   } catch (error) {
     if (!isInputDamage(error, path)) throw error;
-    const found = await findFileCause(input, new Pacer({ signal: context.signal }));
-    const cause = found ? withCause(error, found) : error;
-    if (!isLenient) throw withRecoveryHint(cause, input.name);
-    return await restoreRecovered(input, options).catch((failure: unknown) => {
-      throw afterFailedRecovery(cause, failure);
+    if (!isLenient) throw await explainDamage(error, input);
+    return await restoreRecovered(input, options).catch(async (failure: unknown) => {
+      throw await afterFailedRecovery(error, input, failure);
     });
   }
 }

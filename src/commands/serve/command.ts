@@ -1,4 +1,5 @@
 /** The `serve` command. */
+import { plainContext } from '../../context.ts';
 import { printVersion } from '../../ui/print/version.ts';
 import { VERSION } from '../../version.ts';
 import { TRAITS } from '../../store/versions.ts';
@@ -42,7 +43,8 @@ async function run(call: CommandCall): Promise<void> {
   } catch (error) {
     if (call.style.compat) throw error;
     const { explainInputError } = await import('../../check/input-error.ts');
-    throw await explainInputError(error, { operands: call.operands, walDir: call.given.get('wal-dir') }, {});
+    const inputs = call.operands.map((path) => ({ path, walDir: call.given.get('wal-dir') }));
+    throw await explainInputError(error, inputs, plainContext());
   }
 }
 

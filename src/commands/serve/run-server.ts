@@ -50,7 +50,7 @@ export async function serveWith(start: StartServer, call: CommandCall): Promise<
 /** Adds the next command for the served data to a failure of `work`. */
 export function withAdvice<T>({ target }: ServerConfig, work: Promise<T>): Promise<T> {
   return work.catch((error: unknown) => {
-    throw advised(error, target.kind === 'member' ? target.dataDir : target.path);
+    throw advised(error, target.kind === 'member' ? target.dataDir : target.path, target.walDir);
   });
 }
 

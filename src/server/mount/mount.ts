@@ -7,7 +7,6 @@ import { join } from 'node:path';
 import type { Source } from '../../base/fs/source.ts';
 import { makeTemporaryDirectory } from '../../base/fs/temporary-directory.ts';
 import { Pacer } from '../../base/work/pacer.ts';
-import { advised } from '../../check/advice.ts';
 import { checkSize } from '../../check/database.ts';
 import { UsageError, throwDamage } from '../../errors.ts';
 import { plainContext } from '../../context.ts';
@@ -83,7 +82,7 @@ export async function openMountable(
     return { input, database: { ...database, close }, base };
   } catch (error) {
     input[Symbol.dispose]();
-    throw input.withDisplayPaths(advised(error, path, walDir));
+    throw input.withDisplayPaths(error);
   }
 }
 
