@@ -1,10 +1,10 @@
 /**
- * The error classes, findings, and the table of codes. Imports nothing.
+ * The error classes, findings, and the table of codes.
  *
  * A check reports damage as a {@link Finding}. An operation that cannot do its work throws a {@link ToolError}. Callers
  * branch on the five classes, or on the stable `code` for finer distinctions.
  */
-import type { ShellText } from './base/text/shell.ts';
+import { type Hint, hinted, hintSteps, toSteps, withSteps } from './base/text/step.ts';
 
 /** The part that an error or a finding affects. Code that handles a group of codes decides on this. */
 export type Affected =
@@ -342,17 +342,10 @@ export interface Where {
   key?: string;
 }
 
-export interface HintStep {
-  text: string;
-  command: ShellText;
-}
-
 interface ToolErrorOptions {
   where?: Where;
   /** Next step for the operator. */
-  hint?: string;
-  /** Next steps that each have a command. They replace `hint`. */
-  steps?: readonly HintStep[];
+  hint?: Hint | undefined;
   /** Overrides the table of codes, if the context shows more. */
   affects?: Affected;
   cause?: unknown;
@@ -365,7 +358,8 @@ export class ToolError extends Error {
   readonly code: ErrorCode;
   readonly where?: Where;
   readonly hint?: string;
-  readonly steps?: readonly HintStep[];
+  /** The commands in `hint`, each with its words. */
+  readonly steps?: ReadonlyArray<{ text: string; command: string }>;
   readonly affects?: Affected;
   readonly upstream?: string;
 
@@ -374,14 +368,17 @@ export class ToolError extends Error {
     this.name = new.target.name;
     this.code = code;
     if (options.where) this.where = options.where;
-    if (options.hint) this.hint = options.hint;
-    if (options.steps) {
-      this.steps = options.steps;
-      this.hint = options.steps.map(({ text, command }) => `${text}: ${command}`).join('\n');
-    }
+    setHint(this, options.hint);
     if (options.affects) this.affects = options.affects;
     if (options.upstream) this.upstream = options.upstream;
   }
+}
+
+/** Sets the hint of an error, with the fields that are rendered from it. */
+export function setHint(error: ToolError, hint: Hint | undefined): void {
+  const all = toSteps(hint);
+  const steps = all.flatMap(({ text, commands }) => commands.map((command) => ({ text, command })));
+  Object.assign(withSteps(error, all), hinted(all), steps.length > 0 && { steps });
 }
 
 /** The data violates its format. */
@@ -417,7 +414,7 @@ export function findingOf(error: ToolError, severity: Severity = 'lossy'): Findi
     severity,
     where: error.where ?? {},
     message: error.message,
-    ...(error.hint ? { hint: error.hint } : {}),
+    ...hinted(hintSteps(error)),
     ...(error.affects ? { affects: error.affects } : {}),
   };
 }
@@ -459,9 +456,10 @@ export function ignoreDamage(error: unknown): undefined {
  * A finding sink for strict readers, which ignores notes. Throws `UnsupportedError` for data of an unsupported etcd
  * version, and `CorruptError` for any other finding.
  */
-export function throwDamage({ severity, code, message, where, hint }: Finding): void {
+export function throwDamage(finding: Finding): void {
+  const { severity, code, message, where } = finding;
   if (severity === 'note') return;
   if (code === 'schema.unsupported')
-    throw new UnsupportedError(code, message, { where, ...(hint && { hint }) });
+    throw new UnsupportedError(code, message, { where, hint: hintSteps(finding) });
   throw new CorruptError(code, message, { where });
 }

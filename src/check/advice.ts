@@ -2,9 +2,10 @@
 import { freeName } from '../base/fs/directory.ts';
 import { argument, sh, type ShellText } from '../base/text/shell.ts';
 import { CorruptError } from '../errors.ts';
+import { step, type Step, toSteps } from '../base/text/step.ts';
 
 /** The next step that needs no recovery. */
-export type AdvisedStep =
+export type AdvisedAction =
   | { kind: keyof typeof PLAIN_STEPS }
   | { kind: 'restore'; path: string; hasDigest: boolean }
   | {
@@ -12,7 +13,7 @@ export type AdvisedStep =
       path: string;
     }
   /** The hint of the error that ended the check. */
-  | { kind: 'hint'; hint: string };
+  | { kind: 'hint'; hint: Step[] };
 
 /** A run of `recover`, and the reason for it. */
 export interface RecoverAdvice {
@@ -26,7 +27,7 @@ export interface RecoverAdvice {
 /** The next step after a check. */
 export interface Advice {
   /** Absent if `recover` is the only step. */
-  step?: AdvisedStep;
+  step?: AdvisedAction;
   recover?: RecoverAdvice;
   /** Flags that each command needs to read the input, with a leading space. */
   inputFlags?: ShellText;
@@ -34,74 +35,69 @@ export interface Advice {
 
 const PLAIN_STEPS = {
   start: 'a server can start from it',
-  'start-full': 'a server can start from it; for the steps that free space, run on its host: etcdkit doctor',
+  'start-full': step(
+    'a server can start from it; for the steps that free space, run on its host',
+    sh`etcdkit doctor`,
+  ),
   'restore-again': 'restore the same backup again, with etcdkit or with the etcdutl of its version',
   'do-not-start': 'do not start a server on it',
   'other-cluster': 'do not use it for the cluster that it was compared with',
-  'replace-member':
-    'do not start it; for the steps that replace this member, run on its host: etcdkit doctor',
+  'replace-member': step(
+    'do not start it; for the steps that replace this member, run on its host',
+    sh`etcdkit doctor`,
+  ),
   'check-directory': 'the WAL is intact; pass the data directory to check whether a server can start',
-  'compare-members': 'etcd found that its members differ; to find the wrong one: etcdkit compare DIR DIR DIR',
+  'compare-members': step(
+    'etcd found that its members differ; to find the wrong one',
+    sh`etcdkit compare DIR DIR DIR`,
+  ),
   'not-checked': 'its health is unknown: see the findings above',
   'verify-with-newer': 'verify it with a newer etcdkit; this one restores it only with --accept-loss',
   'other-backup': 'use another backup if you have one',
   'other-input': 'use another backup or another member',
-  'save-running': 'etcd is writing to it; take a backup, and verify that: etcdkit save backup.db',
+  'save-running': step('etcd is writing to it; take a backup, and verify that', sh`etcdkit save backup.db`),
   'check-path': 'the path does not exist: check it',
 };
 
-/** The words between the step and the `recover` command. */
+/** The words before the `recover` command. */
 const RECOVER_REASONS = {
-  'after-step': ' && ',
-  'other-files': '; to recover from other files: ',
-  alternative: '; or write a new backup from it: ',
-  'search-pages': '; to search this one for records: ',
-  damage: '; to save what is left: ',
-  'unpack-first': 'if you trust the file, unpack it with another tool, then run: ',
-  freelist: 'only the freelist is damaged, which etcdkit defrag repairs in place; or write a backup: ',
-  'only-member': 'to save what is left, and see what is lost: ',
-  'replace-member': '; otherwise save what is left, and see what is lost: ',
+  'after-step': 'then run',
+  'other-files': 'to recover from other files',
+  alternative: 'or write a new backup from it',
+  'search-pages': 'to search this one for records',
+  damage: 'to save what is left',
+  'unpack-first': 'if you trust the file, unpack it with another tool, then run',
+  freelist: 'only the freelist is damaged, which etcdkit defrag repairs in place; or write a backup',
+  'only-member': 'to save what is left, and see what is lost',
+  'replace-member': 'otherwise save what is left, and see what is lost',
 };
 
-/** Words, or a command to copy. */
-export type AdvicePart = string | { command: ShellText };
-
-/** Returns the advice in words. */
-export function adviceParts(advice: Advice): AdvicePart[] {
-  const { inputFlags = sh`` } = advice;
-  return partsWithoutFlags(advice).map((part) =>
-    typeof part === 'string' ? part : { command: sh`${part.command}${inputFlags}` },
-  );
-}
-
-function partsWithoutFlags({ step, recover }: Advice): AdvicePart[] {
-  const parts = step ? stepParts(step) : [];
-  if (!recover) return parts;
+/** Returns the advice in words and commands. */
+export function adviceSteps({ step: action, recover, inputFlags = sh`` }: Advice): Step[] {
+  const steps = action ? describeAction(action, inputFlags) : [];
+  if (!recover) return steps;
   const { reason, path, walDir, output } = recover;
-  const command = sh`${recoverCommand(path, walDir)} -o ${argument(output)}`;
-  const replace = [
-    'if the other members have a quorum, replace this one; for the steps, run on its host: ',
-    { command: sh`etcdkit doctor` },
+  const replace = step(
+    'if the other members have a quorum, replace this one; for the steps, run on its host',
+    sh`etcdkit doctor${inputFlags}`,
+  );
+  const command = sh`${recoverCommand(path, walDir)} -o ${argument(output)}${inputFlags}`;
+  return [
+    ...steps,
+    ...(reason === 'replace-member' ? [replace] : []),
+    step(RECOVER_REASONS[reason], command),
   ];
-  return [...parts, ...(reason === 'replace-member' ? replace : []), RECOVER_REASONS[reason], { command }];
 }
 
-/** Returns the advice as one line. */
-export function adviceText(advice: Advice): string {
-  return adviceParts(advice)
-    .map((part) => (typeof part === 'string' ? part : part.command))
-    .join('');
-}
-
-function stepParts(step: AdvisedStep): AdvicePart[] {
-  if (step.kind === 'hint') return [step.hint];
-  if (!('path' in step)) return [PLAIN_STEPS[step.kind]];
-  const file = argument(step.path);
-  const restore = restoreCommand(step.path);
+function describeAction(action: AdvisedAction, inputFlags: ShellText): Step[] {
+  if (action.kind === 'hint') return action.hint;
+  if (!('path' in action)) return toSteps(PLAIN_STEPS[action.kind]);
+  const file = argument(action.path);
+  const restore = restoreCommand(action.path);
   const unsealed = sh`${restore} --skip-hash-check`;
-  const steps: Record<typeof step.kind, [words: string, command: ShellText]> = {
+  const steps: Record<typeof action.kind, [words: string, command: ShellText]> = {
     restore:
-      step.kind === 'restore' && step.hasDigest
+      action.kind === 'restore' && action.hasDigest
         ? ['to restore it', restore]
         : ['it has no SHA-256; to restore it', unsealed],
     defrag: [
@@ -123,8 +119,8 @@ function stepParts(step: AdvisedStep): AdvicePart[] {
     'check-member': ['the WAL beside it can hold later writes; to check both', sh`etcdkit verify ${file}`],
     'check-all-layers': ['no damage in the checked layers; to check all of them', sh`etcdkit verify ${file}`],
   };
-  const [words, command] = steps[step.kind];
-  return [`${words}: `, { command }];
+  const [words, command] = steps[action.kind];
+  return [step(words, sh`${command}${inputFlags}`)];
 }
 
 /** Returns a copy of the error with a hint that suggests running `verify` on `path`. */
@@ -132,7 +128,7 @@ export function withVerify(error: CorruptError, path: string, cause: unknown, wa
   return new CorruptError(error.code, error.message, {
     ...(error.where ? { where: error.where } : {}),
     ...(error.upstream ? { upstream: error.upstream } : {}),
-    hint: verifyCommand(path, walDir),
+    hint: step('', verifyCommand(path, walDir)),
     ...(cause === error ? {} : { cause }),
   });
 }
@@ -143,8 +139,11 @@ export function advised(error: unknown, path: string, walDir?: string): unknown 
 }
 
 /** Returns the hint for a backup whose SHA-256 does not match. */
-export function digestHint(path: string): string {
-  return `if there is no intact copy, see what is still readable: ${sh`etcdkit recover ${argument(path)}`}`;
+export function digestHint(path: string): Step {
+  return step(
+    'if there is no intact copy, see what is still readable',
+    sh`etcdkit recover ${argument(path)}`,
+  );
 }
 
 /** Returns the command that restores a whole cluster to a new folder. Its revision will be above that of each `old` input. */

@@ -2,16 +2,20 @@
 import { option, sh } from '../base/text/shell.ts';
 import { restoreCommand } from './advice.ts';
 import { TRAITS, type Version, VERSIONS } from '../store/versions.ts';
+import { step, type Step } from '../base/text/step.ts';
 
 export const FIRST_WITHOUT_V2 = VERSIONS.find((version) => !TRAITS[version].usesV2Store)!;
 
-/** Returns the offline move to another version as a hint, one step per line. It names no directory, because the local member may lag behind. */
-export function rebuildSteps(version: string): string {
-  return [
-    'stop all members, find the newest with etcdkit compare, and restore all from it:',
-    '  etcdkit recover NEWEST --keep-tail -o stopped.db',
-    `  ${sh`${restoreCommand('stopped.db', ['NEWEST'])} ${option('target-version', version)}`}`,
-  ].join('\n');
+/**
+ * Returns the offline move to another version, after the words of `lead`. It names no directory, because the local member
+ * may lag behind.
+ */
+export function rebuildStep(version: string, lead = ''): Step {
+  return step(
+    `${lead}stop all members, find the newest with etcdkit compare, and restore all from it`,
+    sh`etcdkit recover NEWEST --keep-tail -o stopped.db`,
+    sh`${restoreCommand('stopped.db', ['NEWEST'])} ${option('target-version', version)}`,
+  );
 }
 
 /** Returns the way to a raft snapshot, after which no server reads the earlier entries. Each member has its own WAL. */

@@ -36,6 +36,8 @@ import {
   schemaVersionOf,
 } from '../store/schema/state.ts';
 import { compareMinor, NEWEST_VERSION, parseVersion, traitsOf } from '../store/versions.ts';
+import { hinted, step } from '../base/text/step.ts';
+import { sh } from '../base/text/shell.ts';
 import { isCanonical } from './canonical.ts';
 import type { DatabaseWalk } from './database.ts';
 
@@ -263,7 +265,7 @@ export function alarmNote({ memberId, alarm }: AlarmMember): Finding {
     severity: 'note',
     where: { bucket: 'alarm' },
     message: `alarm ${alarmName(alarm)} of member ${hex(memberId)} is active, and survives a restore`,
-    hint: 'fix the cause, then run: etcdctl alarm disarm',
+    ...hinted(step('fix the cause, then run', sh`etcdctl alarm disarm`)),
   };
 }
 

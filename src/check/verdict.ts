@@ -12,7 +12,8 @@ import { memberAround } from '../datadir/locate.ts';
 import { type InputKind, isDirectoryKind } from '../datadir/paths.ts';
 import { type SchemaState, schemaVersionOf } from '../store/schema/state.ts';
 import { changedWhileRead } from '../store/database.ts';
-import type { AdvisedStep } from './advice.ts';
+import { hintSteps } from '../base/text/step.ts';
+import type { AdvisedAction } from './advice.ts';
 import { type Facts, Findings, leavesUnchecked, type VerifyReport } from './report.ts';
 
 /** Number of attempts to read an input that keeps changing. */
@@ -130,16 +131,16 @@ export function unreadable(
 }
 
 /** Returns the next step for an input that could not be checked. */
-export function stepAfter({ code, hint }: ToolError): AdvisedStep {
-  if (hint !== undefined) return { kind: 'hint', hint };
-  return { kind: code === 'io.not-found' ? 'check-path' : 'other-input' };
+export function stepAfter(error: ToolError): AdvisedAction {
+  if (error.hint !== undefined) return { kind: 'hint', hint: hintSteps(error) };
+  return { kind: error.code === 'io.not-found' ? 'check-path' : 'other-input' };
 }
 
-function nextStep(judged: Omit<Judged, 'bytes'>, findings: Findings): AdvisedStep {
+function nextStep(judged: Omit<Judged, 'bytes'>, findings: Findings): AdvisedAction {
   const { path, kind } = judged;
   if (findings.verdict() === 'UNCHECKED') {
-    const hint = findings.kept.find(leavesUnchecked)?.hint;
-    return hint === undefined ? { kind: 'not-checked' } : { kind: 'hint', hint };
+    const hint = hintSteps(findings.kept.find(leavesUnchecked) ?? {});
+    return hint.length === 0 ? { kind: 'not-checked' } : { kind: 'hint', hint };
   }
   const alarmCount = findings.kept.filter(isCorruptAlarm).length;
   if (alarmCount > 0 && alarmCount === findings.damageCount) return { kind: 'compare-members' };
@@ -150,7 +151,7 @@ function nextStep(judged: Omit<Judged, 'bytes'>, findings: Findings): AdvisedSte
   return step.kind === 'restore' && step.hasDigest ? { kind: 'free-space', path } : step;
 }
 
-function stepForDirectory({ path, kind, starts }: Omit<Judged, 'bytes'>, findings: Findings): AdvisedStep {
+function stepForDirectory({ path, kind, starts }: Omit<Judged, 'bytes'>, findings: Findings): AdvisedAction {
   const cannotStart = starts.length > 0 && starts.every(({ obstacle }) => obstacle !== undefined);
   if (findings.damageCount > 0 || cannotStart) return { kind: 'do-not-start' };
   if (findings.kept.some(({ code }) => code === 'log.old-restore')) return { kind: 'restore-again' };
@@ -160,7 +161,7 @@ function stepForDirectory({ path, kind, starts }: Omit<Judged, 'bytes'>, finding
 }
 
 /** Suggests a command only if it would accept the file. */
-function stepForFile(path: string, kind: VerifyReport['kind'], findings: Findings): AdvisedStep {
+function stepForFile(path: string, kind: VerifyReport['kind'], findings: Findings): AdvisedAction {
   const isFullyChecked = findings
     .layers()
     .every(({ layer, status }) => layer === 'WAL' || status === 'checked');

@@ -26,6 +26,7 @@ import { compactRevisionOf } from '../store/mvcc/marks.ts';
 import { EMPTY_STORE_REVISION } from '../store/mvcc/newest-revision.ts';
 import { type Origin, originOf } from '../store/schema/origin.ts';
 import type { SchemaState } from '../store/schema/state.ts';
+import { hinted } from '../base/text/step.ts';
 import { digestHint } from './advice.ts';
 import {
   accountDatabase,
@@ -362,7 +363,7 @@ class Pass {
       severity: 'lossy',
       where: { file: database.source.name, offset: database.source.size },
       message: 'the backup does not end with its SHA-256: it was probably cut off',
-      hint: digestHint(this.#path),
+      ...hinted(digestHint(this.#path)),
     });
   }
 
@@ -377,7 +378,7 @@ class Pass {
       severity: 'lossy',
       where: { file: source.name, offset: contentSize },
       message: DIGEST_MISMATCH,
-      hint: digestHint(this.#path),
+      ...hinted(digestHint(this.#path)),
     });
     return false;
   }

@@ -3,6 +3,7 @@ import { argument, joinedOption, sh, withOperands } from '../base/text/shell.ts'
 import { ToolError } from '../errors.ts';
 import { plainContext } from '../context.ts';
 import { chooseNewestBackup } from '../input/newest-backup.ts';
+import { step } from '../base/text/step.ts';
 import type { CommandLine } from './argv.ts';
 
 /**
@@ -25,7 +26,7 @@ export async function withNewestBackup(
   const command = sh`etcdkit ${[path.map(argument), argument(newest.path), withOperands(others, words)]}`;
   const message = `${directory} is a directory with ${count}, and ${path.join(' ')} reads a file`;
   const next = doubt
-    ? `${doubt}; to list them: ${sh`etcdkit verify ${argument(directory)} --summary`}`
-    : `to use the newest backup: ${command}`;
-  return new ToolError(error.code, message, { hint: deltas ? `${deltas}\n${next}` : next, cause: error });
+    ? step(`${doubt}; to list them`, sh`etcdkit verify ${argument(directory)} --summary`)
+    : step('to use the newest backup', command);
+  return new ToolError(error.code, message, { hint: deltas ? [deltas, next] : next, cause: error });
 }

@@ -4,6 +4,8 @@ import { formatId } from '../format/ids.ts';
 import type { MemberMessage } from '../format/proto/cluster-service.ts';
 import { ALARM_ACTION, ALARM_NAMES } from '../format/proto/rpcpb.ts';
 import { RpcError, STATUS } from '../rpc/status.ts';
+import { step } from '../base/text/step.ts';
+import { sh } from '../base/text/shell.ts';
 import type { Client } from './client.ts';
 
 /** Default time in which a member must serve reads again. */
@@ -93,7 +95,7 @@ export async function assertHealthy(client: Client): Promise<void> {
     throw new ToolError(
       'rpc.status',
       `the alarm CORRUPT is active for member ${formatId(corrupt.memberId)}, ${STOPPED}`,
-      { hint: 'to find the damaged member, run on each host: etcdkit doctor' },
+      { hint: step('to find the damaged member, run on each host', sh`etcdkit doctor`) },
     );
   for (const member of await listMembers(client)) {
     if (member.isLearner) continue;

@@ -4,6 +4,8 @@ import { isLockedByOther, isSegmentLocked, lockedByEtcd } from '../base/fs/lock.
 import { type RefusedError, ToolError } from '../errors.ts';
 import { WAL_DIRECTORY } from '../format/datadir.ts';
 import { listSegments } from '../format/wal/reader.ts';
+import { step } from '../base/text/step.ts';
+import { sh } from '../base/text/shell.ts';
 import { levelLockPath } from './locate.ts';
 import { memberDatabasePath } from './paths.ts';
 
@@ -31,5 +33,8 @@ export function assertStopped(path: string): void {
 
 /** Returns the error for a database that a running server has locked. */
 export function runningMember(path: string): RefusedError {
-  return lockedByEtcd(path, 'stop it first, or ask the running member: etcdkit save --endpoints URL -o FILE');
+  return lockedByEtcd(
+    path,
+    step('stop it first, or ask the running member', sh`etcdkit save --endpoints URL -o FILE`),
+  );
 }

@@ -9,6 +9,7 @@ import { ToolError } from '../errors.ts';
 import { hasMagic } from '../format/bolt/meta.ts';
 import { isLevelDirectory } from '../format/level-current.ts';
 import { engineAt } from '../store/backend/engine-name.ts';
+import { step } from '../base/text/step.ts';
 
 const PLACES = [join('member', 'snap', 'db'), join('snap', 'db')];
 
@@ -58,7 +59,7 @@ export function mistakenDirectory(path: string): ToolError | undefined {
   const mistaken = (what: string, advice: string, instead: string): ToolError =>
     new ToolError('kind.unknown', `${path} is ${what}, not a data directory`, {
       where: { file: path },
-      hint: `${advice}: ${sh`etcdkit verify ${argument(instead)}`}`,
+      hint: step(advice, sh`etcdkit verify ${argument(instead)}`),
       affects: 'path',
     });
   if (isMemberPart(path)) {

@@ -8,6 +8,7 @@ import { SNAP_DIRECTORY } from '../format/datadir.ts';
 import type { V2Store } from '../format/snap/v2store.ts';
 import { listSegments, type Segment } from '../format/wal/reader.ts';
 import type { SchemaState } from '../store/schema/state.ts';
+import { hintSteps } from '../base/text/step.ts';
 import { EffectiveWal } from './effective-wal.ts';
 import { type MemberState, buildMemberState } from './member-state.ts';
 import { currentCluster } from './membership.ts';
@@ -53,7 +54,7 @@ function unreadable(error: CorruptError): CorruptError {
   return new CorruptError(error.code, error.message, {
     ...(error.where ? { where: error.where } : {}),
     cause: error,
-    ...(error.hint ? { hint: error.hint } : {}),
+    hint: hintSteps(error),
     upstream: `failed to read wal: ${error.upstream ?? error.message}`,
   });
 }

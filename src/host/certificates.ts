@@ -9,6 +9,8 @@ import { isForHost } from '../format/tls/names.ts';
 import { pemBlocks } from '../format/tls/pem.ts';
 import { allowsUsage, serialOf } from '../format/tls/trust.ts';
 import { addressOf } from '../format/urls.ts';
+import { step } from '../base/text/step.ts';
+import { sh } from '../base/text/shell.ts';
 import { type Host, localPathIn, settingPath } from './host.ts';
 import type { ServeFlag } from './settings/flags.ts';
 import { isSwitchedOn, settingList } from './settings/launch.ts';
@@ -227,7 +229,7 @@ export function hostConnectionOf(
       'host.unresolved',
       `cannot read the endpoint from ${settings.file ?? source}: ${obstacle}`,
       {
-        hint: 'pass --endpoints with the TLS files, or run: etcdkit doctor',
+        hint: step('pass --endpoints with the TLS files, or run', sh`etcdkit doctor`),
       },
     );
   const nowMs = Date.now();

@@ -6,6 +6,7 @@ import { identityIfVisible, isSameFile, findWriterPids } from '../base/fs/open-f
 import { argument, sh } from '../base/text/shell.ts';
 import { ToolError } from '../errors.ts';
 import { memberDatabasePath } from '../datadir/paths.ts';
+import { step } from '../base/text/step.ts';
 import { dataDirOf, findMisleadingLink, type Host, runsInContainer } from './host.ts';
 import { findProgram } from './program.ts';
 import { isSidecar, readContainers } from './readers/container.ts';
@@ -142,7 +143,10 @@ function pickHost(
       'host.none',
       `no static pod, unit, container or running process of etcd matches ${installation}`,
       {
-        hint: 'without --installation, they are listed; for a data directory alone, run: etcdkit verify DIR',
+        hint: step(
+          'without --installation, they are listed; for a data directory alone, run',
+          sh`etcdkit verify DIR`,
+        ),
       },
     );
   if (hosts.length === 0) throw findOtherInstallation(root) ?? explainAbsence(root) ?? noEtcd(root);
@@ -154,7 +158,7 @@ function pickHost(
     (host) => `  --installation ${argument(host.source)}   (${host.kind}, ${stateOf(host)})`,
   );
   throw new ToolError('host.several', `this host has ${hosts.length} installations of etcd`, {
-    hint: ['select one:', ...lines].join('\n'),
+    hint: ['select one:', ...lines],
   });
 }
 
@@ -165,7 +169,7 @@ export function assertDataReachable(host: Host): void {
   const relativeTarget = relative(resolveLinks(dirname(link.path)), link.target);
   const remedy =
     host.view.mounts.length > 0
-      ? 'check the data alone, by its real paths: etcdkit verify MEMBER_DIR --wal-dir WAL_DIR'
+      ? step('check the data alone, by its real paths', sh`etcdkit verify MEMBER_DIR --wal-dir WAL_DIR`)
       : `run etcdkit in a chroot at ${host.view.root.path}, or make the link relative: ${relativeTarget}`;
   throw new ToolError(
     'host.unresolved',
@@ -178,7 +182,7 @@ function unresolvedError(reason: string, host?: Host): ToolError {
   const hasData = host && isDirectory(`${dataDirOf(host)}/member`);
   const verify = sh`etcdkit verify ${hasData ? argument(dataDirOf(host)) : sh`DIR`}`;
   return new ToolError('host.unresolved', `${reason}, and no running etcd shows its settings`, {
-    hint: `read the log of etcd, and check its data alone: ${verify}`,
+    hint: step('read the log of etcd, and check its data alone', verify),
   });
 }
 
@@ -212,11 +216,14 @@ function explainAbsence(root: Root): ToolError | undefined {
 function noEtcd(root: Root): ToolError {
   const where = root.path === '/' ? 'on this host' : `below ${root.path}`;
   const hints = [
-    'run this as root on the host of a member; for a data directory alone, run: etcdkit verify DIR',
-    'if Docker runs etcd, start the engine; after docker compose down, run: docker compose up --no-start',
+    step('run this as root on the host of a member; for a data directory alone, run', sh`etcdkit verify DIR`),
+    step(
+      'if Docker runs etcd, start the engine; after docker compose down, run',
+      sh`docker compose up --no-start`,
+    ),
   ];
   return new ToolError('host.none', `there is no static pod, unit, container or process of etcd ${where}`, {
-    hint: hints.slice(0, findProgram(root, 'docker') ? 2 : 1).join('\n'),
+    hint: hints.slice(0, findProgram(root, 'docker') ? 2 : 1),
   });
 }
 

@@ -6,7 +6,7 @@
  */
 import { joinWithAnd } from '../base/text/humanize.ts';
 import { argument, option, sh, type ShellText, withOperands } from '../base/text/shell.ts';
-import { remedy, type RemedyStep } from './doctor/report.ts';
+import { step, type Step } from '../base/text/step.ts';
 
 const CONDITION = 'only if all nodes of the control plane are gone for good';
 const RESTORE = sh`etcdkit restore BACKUP --all-members out`;
@@ -16,8 +16,11 @@ export const KUBELET_KUBECONFIG = '/etc/kubernetes/kubelet.conf';
 /** The beginning of the steps, for a command that has no backup. */
 export const NEW_NODE_HINT = [
   'if this host is to replace a node of kubeadm, and another node of the control plane is left, run etcdkit doctor there',
-  `${CONDITION}, restore a backup here, with --identity FILE if it is encrypted, and follow the printed steps: ${RESTORE}`,
-].join('\n');
+  step(
+    `${CONDITION}, restore a backup here, with --identity FILE if it is encrypted, and follow the printed steps`,
+    RESTORE,
+  ),
+];
 
 /** The node that replaces a lost control plane. */
 export interface NewNode {
@@ -52,19 +55,17 @@ export interface NewNode {
   encryptionFile: string | undefined;
 }
 
-const when = (condition: unknown, make: () => RemedyStep): RemedyStep[] => (condition ? [make()] : []);
+const when = (condition: unknown, make: () => Step): Step[] => (condition ? [make()] : []);
 
-export function planNewNode(node: NewNode): RemedyStep[] {
+export function planNewNode(node: NewNode): Step[] {
   const { name, peerUrl, server, dataDir, keptEndpoint, lostEndpoint } = node;
   if (node.hasData)
     return [
-      remedy(
-        `${dataDir} has a member, which may be newer: restore from it, or move it away and restore again`,
-      ),
+      step(`${dataDir} has a member, which may be newer: restore from it, or move it away and restore again`),
     ];
   if (node.isJoined)
     return [
-      remedy(
+      step(
         `this host is a node of a cluster, according to ${KUBELET_KUBECONFIG}: restore on the host of a member, or on a new host if all are gone for good; kubeadm reset makes this one new`,
       ),
     ];
@@ -77,35 +78,33 @@ export function planNewNode(node: NewNode): RemedyStep[] {
     option('initial-cluster', `${name}=${peerUrl}`),
   ];
   return [
-    remedy(
+    step(
       `go on ${CONDITION}${old}, and on one host only, or there will be two clusters; if a node is left, run etcdkit doctor there instead`,
       ...(keptEndpoint === undefined ? [] : [ifSilent(keptEndpoint, sh`true`)]),
     ),
-    remedy(
+    step(
       `install kubeadm, the kubelet and kubectl of ${node.version ?? "the cluster's version"} on this host, which becomes the node ${name} at ${server}; for another name or address, restore to another directory with --initial-cluster NAME=https://ADDRESS:2380`,
       // A host that only has the backup, such as a bastion, must get neither the CAs nor the data.
       sh`hash kubeadm kubelet kubectl`,
     ),
     ...planFiles(node),
-    remedy(
+    step(
       'put the data in place, with this node as its only member',
       sh`etcdkit restore ${[argument(node.restoredDir), target, node.restoreFlags]} > /dev/null`,
     ),
     planStart(node),
     ...when(deadNames.length > 0, () =>
-      remedy(
+      step(
         `delete the dead ${deadNames.length > 1 ? 'nodes' : 'node'} ${joinWithAnd(deadNames)}`,
         sh`${kubectl} delete node ${withOperands(deadNames, '')}`,
       ),
     ),
     ...when(lostEndpoint, () =>
-      remedy(
+      step(
         `replace ${lostEndpoint} with ${server} in each kubeconfig, in ${KUBELET_KUBECONFIG} of each worker, and in the ConfigMap kube-proxy; then restart the kubelets and kube-proxy`,
       ),
     ),
-    remedy(
-      'delete the output of this restore, which holds all secrets; further nodes join with kubeadm join',
-    ),
+    step('delete the output of this restore, which holds all secrets; further nodes join with kubeadm join'),
   ];
 }
 
@@ -116,28 +115,28 @@ function planFiles({
   restoredDir,
   version,
   configFile,
-}: NewNode): RemedyStep[] {
+}: NewNode): Step[] {
   const read = sh`etcdkit k8s get ${argument(restoredDir)} configmap kubeadm-config -n kube-system --encryption-config FILE`;
   return [
     ...when(files.names.length > 0, () =>
-      remedy(
+      step(
         'put the CAs and keys in place; kubeadm issues the other certificates again',
         sh`(cd ${argument(files.from)} && cp --parents --backup=numbered ${files.names.map(argument)} ${argument(files.to)})`,
       ),
     ),
     ...when(missingPaths.length > 0, () =>
-      remedy(
+      step(
         `the backup lacks ${joinWithAnd(missingPaths)}: put a copy of each in place; kubeadm replaces a missing CA or key, and then rejects the old nodes, kubeconfigs and tokens`,
       ),
     ),
     ...when(version === undefined, () =>
-      remedy(
+      step(
         `the cluster's settings are unreadable: append its ClusterConfiguration to ${configFile}, after a line ---, and let its endpoint lead to this host alone`,
         read,
       ),
     ),
     ...when(encryptionFile, () =>
-      remedy(
+      step(
         'check that the API server can decrypt the objects',
         sh`etcdkit verify ${argument(restoredDir)} ${option('encryption-config', encryptionFile)}`,
       ),
@@ -146,11 +145,11 @@ function planFiles({
 }
 
 /** kubeadm writes through the endpoint, so it would change a cluster that still serves there. Without data, it founds one. */
-function planStart({ keptEndpoint, configFile, dataDir }: NewNode): RemedyStep {
+function planStart({ keptEndpoint, configFile, dataDir }: NewNode): Step {
   const text = 'start the control plane; this also labels and taints the node';
   const init = sh`test -d ${argument(`${dataDir}/member`)} && kubeadm init ${option('config', configFile)}`;
-  if (keptEndpoint === undefined) return remedy(text, init);
-  return remedy(`let ${keptEndpoint} lead to this host alone, and ${text}`, ifSilent(keptEndpoint, init));
+  if (keptEndpoint === undefined) return step(text, init);
+  return step(`let ${keptEndpoint} lead to this host alone, and ${text}`, ifSilent(keptEndpoint, init));
 }
 
 /** Returns a command that fails if an API server answers at the endpoint, and otherwise runs `command`. */

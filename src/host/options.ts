@@ -9,6 +9,8 @@ import type { hostConnectionOf } from './certificates.ts';
 import type { MachineFacts } from './machine.ts';
 import type { HostOptions } from './find.ts';
 import { flagText } from '../ui/flags.ts';
+import { step } from '../base/text/step.ts';
+import { sh } from '../base/text/shell.ts';
 
 export type { HostOptions };
 
@@ -69,7 +71,10 @@ export async function readHostConnection(
     return { ...connection, source: host.source };
   const message = `cannot show that ${endpoint} leads to the etcd of ${host.source}`;
   throw new ToolError('host.unresolved', `${message}: ${describeObstacle(machine, pid)}`, {
-    hint: `pass ${flagText('endpoints')} with an address of that etcd; if it is down, run: etcdkit doctor`,
+    hint: step(
+      `pass ${flagText('endpoints')} with an address of that etcd; if it is down, run`,
+      sh`etcdkit doctor`,
+    ),
   });
 }
 

@@ -2,6 +2,8 @@
 import { resolve } from 'node:path';
 import { ToolError, UsageError } from '../errors.ts';
 import type { Version } from '../store/versions.ts';
+import { step } from '../base/text/step.ts';
+import { sh } from '../base/text/shell.ts';
 import { assertDataReachable, findHost, type HostOptions, hostUsing } from './find.ts';
 import { settingsPlace, dataDirOf, type Host, isRancher, localPathIn, settingPath } from './host.ts';
 import { readPodProgram } from './readers/static-pod.ts';
@@ -64,7 +66,7 @@ function assertSettingsKnown({ manifestFault: fault, configFaults = [], source }
   const message = reason
     ? `the settings in ${source} may not be those of the next start: ${reason}`
     : `cannot read the settings in ${source}`;
-  throw new ToolError('host.none', message, { hint: 'etcdkit doctor' });
+  throw new ToolError('host.none', message, { hint: step('', sh`etcdkit doctor`) });
 }
 
 /** A unit spreads its settings over several files. Each finding names the last one that has its setting. */

@@ -20,6 +20,7 @@ import { hasMagic, isPageSize, prefixSizeOf } from '../format/bolt/meta.ts';
 import { SECTOR_SIZE } from '../format/wal/layout.ts';
 import { openDatabase } from '../store/database.ts';
 import { BUCKETS } from '../store/schema/buckets.ts';
+import { step, type Step } from '../base/text/step.ts';
 
 const CR = 0x0d;
 const LF = 0x0a;
@@ -39,10 +40,10 @@ interface SuspectFile {
  */
 export async function assertBinaryCopy({ path, isUnpacked }: SuspectFile, pacer: Pacer): Promise<void> {
   using source = openFile(path);
-  const hintFor = (what: string, command: ShellText): string =>
+  const hintFor = (what: string, command: ShellText): Step =>
     isUnpacked
-      ? `remove ${what} from the extracted file: ${command} < FILE > NEW`
-      : `remove ${what}: ${sh`${command} < ${argument(path)} > NEW`}`;
+      ? step(`remove ${what} from the extracted file`, sh`${command} < FILE > NEW`)
+      : step(`remove ${what}`, sh`${command} < ${argument(path)} > NEW`);
   const prefixSize = prefixSizeOf(source);
   if (prefixSize > 0)
     throw new CorruptError(

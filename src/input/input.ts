@@ -29,6 +29,7 @@ import {
 } from '../datadir/paths.ts';
 import { splitArchivePath, type PackedPath, findPackedPath } from './archive.ts';
 import type { Context, InputRecord } from '../context.ts';
+import { step } from '../base/text/step.ts';
 import { assertSound } from './damage.ts';
 import { childPath } from './folder-entry.ts';
 import type { Folder } from './folder.ts';
@@ -189,7 +190,7 @@ function findOnlyBackup({ path, layout, entries }: Folder): string | undefined {
 function severalBackups(url: string): ToolError {
   return new ToolError('kind.unknown', `${url} is a folder, but not a data directory`, {
     where: { file: url },
-    hint: `name one backup; to list them: ${sh`etcdkit verify ${argument(url)} --summary`}`,
+    hint: step('name one backup; to list them', sh`etcdkit verify ${argument(url)} --summary`),
     affects: 'path',
   });
 }

@@ -20,6 +20,7 @@ import { IncomingBackup } from '../format/backup/incoming.ts';
 import { TRAILER_SIZE } from '../format/backup/trailer.ts';
 import { formatId } from '../format/ids.ts';
 import type { Context } from '../context.ts';
+import { step } from '../base/text/step.ts';
 import { OutputFile } from './file.ts';
 import { detectOutputForm } from './name.ts';
 import { assertBackupUndamaged } from './write-backup.ts';
@@ -95,7 +96,7 @@ function keepFailed(
   disk.syncDirectory(dirname(kept));
   return new (isUnchecked ? ToolError : CorruptError)(error.code, `${error.message}; it is kept as ${kept}`, {
     where: { ...error.where, file: kept },
-    hint: sh`etcdkit verify ${argument(kept)}`,
+    hint: step('', sh`etcdkit verify ${argument(kept)}`),
     cause: error,
   });
 }

@@ -10,6 +10,7 @@ import { planRecovery, type RecoveryOptions } from './plan.ts';
 import { ignoreDataError } from '../replay/base.ts';
 import { Overlay } from '../store/backend/overlay.ts';
 import { MvccStore } from '../store/mvcc/store.ts';
+import { step } from '../base/text/step.ts';
 import { commandOfHistory, describeHistory, type InputHistory } from './recover-summary.ts';
 
 /** Plans each group of inputs on its own. Leaves out a group that leads to no state. */
@@ -62,10 +63,10 @@ export async function withHistories(
   const isApart = groups.every((group) => group.length === 1) && groups[0]![0] !== groups[1]![0];
   const histories = isApart ? await planHistories(groups, options, pacer) : [];
   if (histories.length < 2) return error;
-  const lines = histories.map(
-    (history) => `for ${describeHistory(history)}:\n  ${commandOfHistory(history)}`,
+  const steps = histories.map((history) =>
+    step(`for ${describeHistory(history)}`, commandOfHistory(history)),
   );
   return new RefusedError(error.code, error.message, {
-    hint: `recover each with its own files\n${lines.join('\n')}`,
+    hint: ['recover each with its own files', ...steps],
   });
 }

@@ -8,6 +8,7 @@ import type { BackendView } from '../store/backend/backend.ts';
 import { indexOf } from '../store/schema/rows.ts';
 import { findDeletion } from './deletion.ts';
 import { bracketTime, type DatedRevision } from '../check/kube-clock.ts';
+import { type Hint, step } from '../base/text/step.ts';
 import { canFollow, findAnchors, type Anchor } from './rebuild/anchors.ts';
 import { ALL_REVISIONS } from './ranges.ts';
 import { rebuildRecords } from './rebuild/records.ts';
@@ -67,7 +68,7 @@ export async function resolveInMember(
       : 'deletedKey' in until
         ? `before-delete:${until.deletedKey}`
         : undefined;
-  const commandFor = (wanted: string): string =>
+  const commandFor = (wanted: string): ShellText =>
     sh`etcdkit recover ${argument(path)}${inputFlags} ${option('until', wanted)} -o earlier.db`;
   const point = await resolveUntil(until, { ...state, index, entries, isFromStart }).catch(
     (error: unknown) => {
@@ -75,7 +76,7 @@ export async function resolveInMember(
       if (!isMissing || searched === undefined || state.compactRevision <= 0) throw error;
       throw notFound(
         error.message,
-        `if it is compacted, add a WAL or an older backup to: ${commandFor(searched)}`,
+        step('if it is compacted, add a WAL or an older backup to', commandFor(searched)),
       );
     },
   );
@@ -87,13 +88,13 @@ export async function resolveInMember(
   throw new ToolError(
     'mvcc.compacted',
     `${searched ? 'the state of' : 'revision'} ${wanted} was compacted: the oldest available is ${state.compactRevision}`,
-    { hint: `${source}: ${commandFor(wanted)}` },
+    { hint: step(source, commandFor(wanted)) },
   );
 }
 
 const RECOVER_HINT = 'run etcdkit recover on the directory with the same --until, and read the result';
 
-function notFound(message: string, hint: string): ToolError {
+function notFound(message: string, hint: Hint): ToolError {
   return new ToolError('recover.until', message, { hint });
 }
 

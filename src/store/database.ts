@@ -6,6 +6,8 @@ import { FileSource, type Source } from '../base/fs/source.ts';
 import { CorruptError, type Finding, type FindingSink, ToolError } from '../errors.ts';
 import { BoltFile } from '../format/bolt/file.ts';
 import { readMetas } from '../format/bolt/meta.ts';
+import { type Hint, step } from '../base/text/step.ts';
+import { sh } from '../base/text/shell.ts';
 import { readFileParts } from './file-parts.ts';
 import { BUCKETS } from './schema/buckets.ts';
 
@@ -88,7 +90,7 @@ export function assertUnchanged(database: Database): void {
 /** Returns the error for a file that was modified while it was read. */
 export function changedWhileRead(
   { source, tries }: { source: Pick<Source, 'name'>; tries?: number },
-  hint = 'take a backup from the running member: etcdkit ctl --host snapshot save FILE',
+  hint: Hint = step('take a backup from the running member', sh`etcdkit ctl --host snapshot save FILE`),
 ): ToolError {
   const repeated = tries === undefined ? '' : `, ${tries} times in a row`;
   const message = `CHANGED WHILE READ: another process wrote to ${source.name}${repeated}`;

@@ -14,8 +14,9 @@ import {
   UsageError,
   type Where,
 } from '../errors.ts';
+import { hintSteps } from '../base/text/step.ts';
 import { flagText } from './flags.ts';
-import { errorStepLines, hintLines, wrapped } from './print/text.ts';
+import { hintLines, wrapped } from './print/text.ts';
 import type { Style } from './style.ts';
 
 /** Exit codes by outcome. */
@@ -105,13 +106,16 @@ export function describeError(
   }
   if (style.compat) return `Error: ${error.upstream ?? error.message}\n`;
 
-  const { message, where: place, hint } = describeFailure(error);
+  const { message, where: place } = describeFailure(error);
   const where = place ? describeWhere(place) : '';
-  const { steps } = error;
+  const steps = hintSteps(error).map(({ text, commands }) => ({
+    text: withFinalNames(text),
+    commands: commands.map((command) => withFinalNames(command)),
+  }));
   return [
     isWrapped ? wrapped('Error: ', message) : `Error: ${escapeControls(message)}\n`,
     where === '' || message.includes(where) ? '' : `  at: ${escapeControls(where)}\n`,
-    steps ? steps.map(errorStepLines).join('') : hintLines(hint),
+    hintLines(steps),
     ...(isVerbose ? describeCauses(error.cause) : []).map((line) => `${escapeControls(line)}\n`),
   ].join('');
 }

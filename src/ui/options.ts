@@ -3,7 +3,8 @@
  * command line, the help, the defaults and the validation.
  */
 import type { Log } from '../context.ts';
-import { type Finding, ToolError, UsageError } from '../errors.ts';
+import { type Finding, setHint, ToolError, UsageError } from '../errors.ts';
+import { hintSteps } from '../base/text/step.ts';
 import type { Flag, Flags, GivenFlag } from './flags.ts';
 import { ACCESS_FLAGS } from './shared-flags.ts';
 
@@ -102,7 +103,9 @@ export function withOptionNames(error: unknown, flags: Flags): unknown {
     text.replace(FLAG_OR_COMMAND, (match, name?: string) =>
       name !== undefined && Object.hasOwn(flags, name) ? optionName(name) : match,
     );
-  return Object.assign(error, { message: rename(error.message) }, error.hint && { hint: rename(error.hint) });
+  const steps = hintSteps(error).map(({ text, commands }) => ({ text: rename(text), commands }));
+  setHint(error, steps);
+  return Object.assign(error, { message: rename(error.message) });
 }
 
 /**

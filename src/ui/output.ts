@@ -5,9 +5,9 @@
  */
 import { closeSync, writeSync } from 'node:fs';
 import { isatty } from 'node:tty';
-import { escapeControls, escapeControlsInLines } from '../base/text/go-text.ts';
+import { escapeControlsInLines } from '../base/text/go-text.ts';
 import { ToolError } from '../errors.ts';
-import { splitCommand, wrapped } from './print/text.ts';
+import { wrapped } from './print/text.ts';
 
 const STDIN = 0;
 const STDOUT = 1;
@@ -133,14 +133,9 @@ export function writeError(text: string): void {
 /** Hides the passwords of the URLs in a message. */
 export const withoutLogins = (text: string): string => text.replaceAll(URL_LOGIN, '$1xxxxx@');
 
-/** Writes a message to stderr, wrapped and with its command on a line of its own. */
+/** Writes a message to stderr, wrapped. */
 export function writeNotice(message: string): void {
-  const { words, command } = splitCommand(message);
-  writeError(
-    command === undefined
-      ? wrapped('', message, 2)
-      : `${wrapped('', `${words}:`, 2)}  ${escapeControls(command)}\n`,
-  );
+  writeError(wrapped('', message, 2));
 }
 
 /** Writes the progress line to stderr without calling the {@link onBeforeText} hook. */

@@ -2,6 +2,7 @@
 import { humanizeBytes } from '../base/text/humanize.ts';
 import type { Layer } from '../check/report.ts';
 import { type Finding, labelWhere, type Severity, type Where } from '../errors.ts';
+import { hintSteps, withSteps } from '../base/text/step.ts';
 
 /** A value that `encodeJson` accepts. */
 export type ReportValue =
@@ -125,5 +126,5 @@ export function whereJson(where: Where): WhereJson {
 
 export function findingJson(finding: Finding & { layer?: Layer }): FindingJson {
   const { code, severity, where, message, hint = null, layer = null } = finding;
-  return { code, severity, where: whereJson(where), message, hint, layer };
+  return withSteps({ code, severity, where: whereJson(where), message, hint, layer }, hintSteps(finding));
 }

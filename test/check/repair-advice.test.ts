@@ -5,7 +5,6 @@ import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { gzipSync } from 'node:zlib';
 import { ioError } from '../../src/base/fs/io-error.ts';
-import { adviceText } from '../../src/check/advice.ts';
 import { plainContext } from '../../src/context.ts';
 import { verifySnapshot } from '../../src/check/verify-input.ts';
 import { unreadableReport, withRecoverCommand } from '../../src/check/repair-advice.ts';
@@ -13,6 +12,7 @@ import { tarOf } from '../support/archives.ts';
 import { readFixture } from '../support/fixtures.ts';
 import { runPrinted } from '../support/printed-command.ts';
 import { scratch } from '../support/scratch.ts';
+import { adviceText } from '../support/advice.ts';
 
 const context = plainContext();
 const BACKUP = Buffer.from(readFixture('snap/snap-3.6.db'));

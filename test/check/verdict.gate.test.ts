@@ -2,7 +2,6 @@ import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { adviceText } from '../../src/check/advice.ts';
 import { verify } from '../../src/check/verify.ts';
 import { isFreelistDamage } from '../../src/format/bolt/freelist.ts';
 import { HEADER_SIZE, PAGE_FREELIST, PAGE_HEADER } from '../../src/format/bolt/layout.ts';
@@ -14,6 +13,7 @@ import { readDatabaseRows } from '../support/database-rows.ts';
 import { databaseOf } from '../support/migration.ts';
 import { runPrinted } from '../support/printed-command.ts';
 import { scratch } from '../support/scratch.ts';
+import { adviceText } from '../support/advice.ts';
 import { plantMember } from './directories.ts';
 
 const PAGE_SIZE = 1024;

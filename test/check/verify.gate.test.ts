@@ -3,7 +3,6 @@ import { mkdirSync, readFileSync, truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, test } from 'node:test';
 import { MemorySource } from '../../src/base/fs/source.ts';
-import { adviceText } from '../../src/check/advice.ts';
 import { LAYERS, type Layer, type VerifyReport } from '../../src/check/report.ts';
 import { verify, type CheckOptions } from '../../src/check/verify.ts';
 import { checkedBackup } from '../../src/commands/verify/backup-summary.ts';
@@ -22,6 +21,7 @@ import {
 } from '../store/database-builder.ts';
 import { fixture, readFixture } from '../support/fixtures.ts';
 import { scratch } from '../support/scratch.ts';
+import { adviceText } from '../support/advice.ts';
 import { filesIn, plantMember, unchangedTree, unpackSparsely } from './directories.ts';
 import { SOUND_INPUTS } from './sound-inputs.ts';
 import { commit, hurry } from './writer.ts';

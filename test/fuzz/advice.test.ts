@@ -3,7 +3,6 @@ import assert from 'node:assert/strict';
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
-import { adviceText } from '../../src/check/advice.ts';
 import type { VerifyReport } from '../../src/check/report.ts';
 import { verify } from '../../src/check/verify.ts';
 import { CODES } from '../../src/errors.ts';
@@ -13,6 +12,7 @@ import { type CommandResult, runCommand } from '../support/command.ts';
 import { randomFor } from '../support/mutate.ts';
 import { scratch } from '../support/scratch.ts';
 import { rounds, SEED } from '../support/tier.ts';
+import { adviceText } from '../support/advice.ts';
 import { type Damaged, damagedByHand, damagedBySeed, originals } from './damaged-members.ts';
 
 const DIRECTORY_COUNT = rounds(80);

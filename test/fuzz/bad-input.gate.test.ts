@@ -12,7 +12,6 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import { after, describe, test } from 'node:test';
-import { adviceText } from '../../src/check/advice.ts';
 import { explainInputError } from '../../src/check/input-error.ts';
 import type { Verdict } from '../../src/check/report.ts';
 import { verify } from '../../src/check/verify.ts';
@@ -26,6 +25,7 @@ import { hastyDisk } from '../support/faulty-disk.ts';
 import { readFixture } from '../support/fixtures.ts';
 import { Random } from '../support/mutate.ts';
 import { scratch } from '../support/scratch.ts';
+import { adviceText } from '../support/advice.ts';
 import { endOf } from './probe.ts';
 
 const CONTEXT = plainContext({ disk: hastyDisk() });

@@ -3,7 +3,6 @@ import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { gzipSync } from 'node:zlib';
-import { adviceText } from '../../src/check/advice.ts';
 import { restore, status } from '../../src/index.ts';
 import { plainContext } from '../../src/context.ts';
 import { snapshotStatus } from '../../src/commands/status/status.ts';
@@ -14,6 +13,7 @@ import { recorder } from '../support/migration.ts';
 import { runPrinted } from '../support/printed-command.ts';
 import { scratch } from '../support/scratch.ts';
 import { plantMember } from '../check/directories.ts';
+import { adviceText } from '../support/advice.ts';
 
 /** The long value puts CRLF pairs on the boundaries of read chunks. */
 const records = [put(2, 'a', { value: '\r\n'.repeat(100_000) })];

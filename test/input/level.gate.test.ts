@@ -5,7 +5,6 @@ import { cpSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } fr
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { gzipSync } from 'node:zlib';
-import { adviceText } from '../../src/check/advice.ts';
 import type { VerifyReport } from '../../src/check/report.ts';
 import { plainContext } from '../../src/context.ts';
 import { openInput } from '../../src/input/input.ts';
@@ -21,6 +20,7 @@ import { levelOf } from '../support/level-rows.ts';
 import { writeDatabase } from '../support/level-spec.ts';
 import { copyMember, treeOf } from '../support/member-copy.ts';
 import { scratch } from '../support/scratch.ts';
+import { adviceText } from '../support/advice.ts';
 
 const context = plainContext();
 const folder = scratch({ after });

@@ -6,7 +6,6 @@ import { test } from 'node:test';
 import { gzipSync } from 'node:zlib';
 import { realDisk } from '../../src/base/fs/disk.ts';
 import { ioError } from '../../src/base/fs/io-error.ts';
-import { adviceText } from '../../src/check/advice.ts';
 import { worstOutcome } from '../../src/check/outcome.ts';
 import type { Layer } from '../../src/check/report.ts';
 import { verify } from '../../src/check/verify.ts';
@@ -30,6 +29,7 @@ import { runCommand } from '../support/command.ts';
 import { fixture, unpacked } from '../support/fixtures.ts';
 import { scratch } from '../support/scratch.ts';
 import { unchanged } from '../support/unchanged.ts';
+import { adviceText } from '../support/advice.ts';
 
 const context = plainContext();
 const SOME_LAYERS: Layer[] = ['SHA-256', 'pages', 'WAL'];

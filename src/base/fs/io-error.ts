@@ -53,6 +53,6 @@ export function ioError(error: unknown, at: { operation: string; path: string })
     where: { file: path },
     cause: error,
     ...(system.code === 'EIO' && { affects: 'disk' }),
-    ...(hint ? { hint } : {}),
+    hint,
   });
 }

@@ -10,6 +10,7 @@ import { spawnSync } from 'node:child_process';
 import { closeSync, constants, existsSync, openSync, readFileSync, statfsSync, statSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { RefusedError, ToolError } from '../../errors.ts';
+import type { Hint } from '../text/step.ts';
 import { isDirectory, isFile } from './directory.ts';
 import { ioError } from './io-error.ts';
 import { type FileIdentity, readFileIdentity } from './open-file-holders.ts';
@@ -111,7 +112,11 @@ function openLocked(path: string, lockFlag: number): Attempt {
  * Returns the error for a file that a running etcd has locked. `holder` names the process if the lock can also be that
  * of another program.
  */
-export function lockedByEtcd(path: string, hint = 'stop that etcd first', holder?: string): RefusedError {
+export function lockedByEtcd(
+  path: string,
+  hint: Hint = 'stop that etcd first',
+  holder?: string,
+): RefusedError {
   const reason = holder === undefined ? ': an etcd is running on it' : ` by ${holder}: a running etcd?`;
   return new RefusedError('lock.held', `${path} is locked${reason}`, { where: { file: path }, hint });
 }

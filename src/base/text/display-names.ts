@@ -1,6 +1,7 @@
 /** Replaces temporary paths with the paths that the user gave (display names) in results, errors and log lines. */
 import { join } from 'node:path';
 import { argument } from './shell.ts';
+import { attachedSteps, type Step, STEPS, withSteps } from './step.ts';
 
 export class DisplayNames {
   readonly #names = new Map<string, string>();
@@ -46,6 +47,7 @@ export class DisplayNames {
     copies.set(value, copy);
     if (isError) value.message = this.#text(value.message);
     for (const [key, field] of Object.entries(value)) copy[key] = this.#copy(field, copies);
+    if (STEPS in value) withSteps(copy, this.#copy(attachedSteps(value), copies) as Step[]);
     return copy;
   }
 

@@ -11,6 +11,9 @@ export type ShellText = string & { readonly [KIND]: 'text' };
 /** A quoted value. It is not a command by itself. */
 export type ShellWord = string & { readonly [KIND]: 'word' };
 
+/** Any string that is not a command. */
+export type Words = string & { readonly [KIND]?: never };
+
 /** A value that {@link sh} accepts. The items of a list are joined with spaces, and empty ones are skipped. */
 export type ShellPart = ShellText | ShellWord | number | bigint | '' | readonly ShellPart[];
 

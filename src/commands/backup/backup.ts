@@ -46,6 +46,7 @@ import { flagText } from '../../ui/flags.ts';
 import { type HostOptions, readConnectionOrHost, readHostOptions } from '../../host/options.ts';
 import type { RunOptions } from '../../ui/options.ts';
 import { streamBackup } from '../../output/fetch.ts';
+import { hintSteps, step } from '../../base/text/step.ts';
 
 /** No job runs this long, so an older temporary file belongs to a killed job. */
 const LEFTOVER_AGE_MS = 24 * 3_600_000;
@@ -156,7 +157,7 @@ export async function backup(
   if (damage) {
     const message = `the backup of ${endpoint} fails its check: ${damage.message}; it is kept as ${path}`;
     throw new (isUnchecked ? ToolError : CorruptError)(damage.code, message, {
-      hint: sh`etcdkit verify ${argument(path)}`,
+      hint: step('', sh`etcdkit verify ${argument(path)}`),
     });
   }
   if (exceedsRatio({ unpackedBytes: fetched.sizeBytes, packedBytes: packed.size }))
@@ -238,9 +239,9 @@ async function fetchFromAny(
     if (damaged?.path !== path) rmSync(path, { force: true });
   }
   if (damaged) return damaged;
-  const [{ code, hint }] = errors as [ToolError];
+  const [first] = errors as [ToolError];
   const message = `cannot take a backup: ${errors.map((error) => error.message).join('; ')}`;
-  throw new ToolError(code, message, { ...(hint && { hint }), cause: errors[0] });
+  throw new ToolError(first.code, message, { hint: hintSteps(first), cause: first });
 }
 
 async function fetchFrom(

@@ -12,6 +12,7 @@ import { childPath } from '../../input/folder-entry.ts';
 import { assertNoOtherCloud, GATEWAY_HINT, isS3Url } from '../../input/s3/url.ts';
 import { assertOutputName } from '../../output/name.ts';
 import { NAME_START } from '../../input/backup-name.ts';
+import { step } from '../../base/text/step.ts';
 
 const FILE_MODE = 0o600;
 const DIRECTORY_MODE = 0o700;
@@ -123,7 +124,7 @@ async function inS3(prefix: string, context: Context): Promise<BackupDestination
         // A failed download says nothing about the object, which may be the only new backup.
         if (isStored && error instanceof ToolError && UNREAD_CODES.includes(error.code))
           throw new ToolError(error.code, `the backup is stored, but was not read back: ${error.message}`, {
-            hint: sh`etcdkit verify ${argument(url)}`,
+            hint: step('', sh`etcdkit verify ${argument(url)}`),
             cause: error,
           });
         // The name is this job's own. A failed request can still have created the object.

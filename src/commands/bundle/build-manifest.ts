@@ -43,6 +43,7 @@ import { ignoreDataError, isDataError } from '../../replay/base.ts';
 import { type SchemaState, schemaVersionOf } from '../../store/schema/state.ts';
 import { hashkvCommand } from '../hashkv/command.ts';
 import { changedWhileRead } from '../../store/database.ts';
+import { step } from '../../base/text/step.ts';
 
 export interface ManifestOptions {
   path: string;
@@ -226,7 +227,10 @@ async function check(
   if (report.verdict !== 'CHANGED WHILE READ') return report;
   throw changedWhileRead(
     { source: { name } },
-    `if a server runs on it: ${sh`etcdkit bundle create ${argument(name)} --endpoints URL -o NAME.tar.gz`}`,
+    step(
+      'if a server runs on it',
+      sh`etcdkit bundle create ${argument(name)} --endpoints URL -o NAME.tar.gz`,
+    ),
   );
 }
 
@@ -239,10 +243,10 @@ function listDamage(
   if (first && !acceptLoss) {
     // `snapshot verify` cannot be suggested for loose files or an endpoint.
     const canVerify = (path === name || cuts !== undefined) && existsLocally(name);
-    const all = canVerify ? `to see all damage: ${sh`etcdkit verify ${argument(name)}`}\n` : '';
+    const all = canVerify ? [step('to see all damage', sh`etcdkit verify ${argument(name)}`)] : [];
     throw new CorruptError(first.code, first.message, {
       where: first.where,
-      hint: `${all}to bundle it with its damage, add --accept-loss`,
+      hint: [...all, 'to bundle it with its damage, add --accept-loss'],
     });
   }
   // Uses the names within the bundle, so that the output does not depend on the input's location.

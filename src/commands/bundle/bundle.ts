@@ -44,6 +44,7 @@ import { assertReadsBack, type ExpectedPart } from '../../output/read-back.ts';
 import { copyRunningMember, fetchDatabase } from '../../output/running-member.ts';
 import { changedWhileRead } from '../../store/database.ts';
 import { lockedByEtcd } from '../../base/fs/lock.ts';
+import { step } from '../../base/text/step.ts';
 
 /** File format of a bundle. The format `db.gz` holds only the database and has no manifest. */
 export type Container = ArchiveFormat;
@@ -162,7 +163,10 @@ function stopped(path: string, walDir: string | undefined, source: string): Give
 function inUse(source: string, directory: string): RefusedError {
   return lockedByEtcd(
     source,
-    `fetch the database from the server: ${sh`etcdkit bundle create ${argument(directory)} --endpoints URL -o NAME.tar.gz`}`,
+    step(
+      'fetch the database from the server',
+      sh`etcdkit bundle create ${argument(directory)} --endpoints URL -o NAME.tar.gz`,
+    ),
   );
 }
 
@@ -204,7 +208,10 @@ async function assertNothingLost(
   if (kind === 'running member' || log === undefined || log.lastIndex <= consistentIndex) return;
   const message = `the database of ${source} is at entry ${consistentIndex}, and its log goes on to ${log.lastIndex}`;
   throw new RefusedError('bundle.log', `${message}: without the log those writes are lost`, {
-    hint: `bundle it as .tar.gz, or first: ${sh`etcdkit snapshot save --data-dir ${argument(source)} --keep-tail -o FILE`}`,
+    hint: step(
+      'bundle it as .tar.gz, or first',
+      sh`etcdkit snapshot save --data-dir ${argument(source)} --keep-tail -o FILE`,
+    ),
   });
 }
 

@@ -55,5 +55,5 @@ function foundError({ path, snap, storePaths, requestCount, firstRequest }: Chec
       `the log holds ${requestCount} such requests, the first is ${firstRequest}: a new .snap file puts them out of the way`,
     );
   }
-  return new ToolError('v2store.custom-content', text, { where: { file: path }, hint: hints.join('\n') });
+  return new ToolError('v2store.custom-content', text, { where: { file: path }, hint: hints });
 }

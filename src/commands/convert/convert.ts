@@ -35,6 +35,7 @@ import {
   type MaintenanceEngine,
 } from '../../output/rewrite/engines.ts';
 import { assertNothingReceived } from '../../output/rewrite/exclusive.ts';
+import { step } from '../../base/text/step.ts';
 
 /** The options of `convert`. */
 export interface ConvertOptions extends RunOptions {
@@ -101,7 +102,7 @@ export async function convert(
   const input = locateFiles(opened);
   if (input.engine.name === to && packedEngine === undefined)
     throw new UsageError('usage', `${path} already uses the ${to} engine`, {
-      hint: `to rewrite it: ${sh`etcdkit defrag ${argument(path)} -o ${argument(output)}`}`,
+      hint: step('to rewrite it', sh`etcdkit defrag ${argument(path)} -o ${argument(output)}`),
     });
   const pacer = new Pacer({ signal: context.signal, progress: context.progress?.('converting') });
   const result = input.member

@@ -2,6 +2,7 @@
 import { ToolError } from '../../errors.ts';
 import { RpcError, STATUS } from '../../rpc/status.ts';
 import { ETCD_STATUS } from '../../server/rpc-errors.ts';
+import type { Hint } from '../../base/text/step.ts';
 
 export const CTL_EXIT = {
   good: 0,
@@ -22,7 +23,7 @@ export class CtlError extends ToolError {
   constructor(
     ending: keyof typeof CTL_EXIT,
     message: string,
-    options: { hint?: string; cause?: unknown } = {},
+    options: { hint?: Hint; cause?: unknown } = {},
   ) {
     super(ending === 'badArguments' ? 'usage.arguments' : 'ctl.failed', message, options);
     this.exitCode = CTL_EXIT[ending];

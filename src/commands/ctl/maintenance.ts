@@ -8,6 +8,7 @@ import { TRAITS } from '../../store/versions.ts';
 import { writeOut } from '../../ui/output.ts';
 import { TOOLS_VERSION } from '../../ui/style.ts';
 import { defineCommand } from '../../ui/command.ts';
+import { hintSteps } from '../../base/text/step.ts';
 import type { CtlCall, CtlCommand } from './command.ts';
 import { clientOptions } from './connect.ts';
 import type { Display } from './display.ts';
@@ -54,7 +55,7 @@ async function saveBackup(call: CtlCall, output: string): Promise<void> {
       throw new CtlError('interrupted', 'context deadline exceeded');
     throw new CtlError('interrupted', error.message, {
       cause: error,
-      ...(error.hint && { hint: error.hint }),
+      hint: hintSteps(error),
     });
   });
   const { warnWithoutLeader } = await import('../../client/member-choice.ts');

@@ -16,6 +16,7 @@ import {
 } from '../../host/options.ts';
 import { endOutput, writeError, writeOut } from '../../ui/output.ts';
 import { createStyle } from '../../ui/style.ts';
+import { hintSteps } from '../../base/text/step.ts';
 import type { CtlArguments, CtlCall, CtlCommand } from './command.ts';
 import { openClient } from './connect.ts';
 import { Display } from './display.ts';
@@ -173,9 +174,9 @@ function reworded(error: unknown): unknown {
   const { code, cause, upstream } = error;
   const call = error instanceof RpcError ? error : cause;
   const reason = call instanceof RpcError && call.status === STATUS.deadlineExceeded ? call.cause : undefined;
-  const hint =
-    error.hint ?? (reason instanceof Error ? `the last attempt failed: ${reason.message}` : undefined);
-  return new ToolError(code, upstream ?? ctlErrorText(error), { cause, ...(hint ? { hint } : {}) });
+  const lastFailure = reason instanceof Error ? `the last attempt failed: ${reason.message}` : undefined;
+  const hint = error.hint ? hintSteps(error) : lastFailure;
+  return new ToolError(code, upstream ?? ctlErrorText(error), { cause, hint });
 }
 
 /** Prints the global settings as variables, without passwords. */

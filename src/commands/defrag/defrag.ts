@@ -17,6 +17,7 @@ import { assertDatabase, lockDatabase } from '../../output/rewrite/exclusive.ts'
 import { engineAt } from '../../store/backend/engine-name.ts';
 import { contradiction, flagText } from '../../ui/flags.ts';
 import type { Filled, RunOptions, Warned } from '../../ui/options.ts';
+import { step } from '../../base/text/step.ts';
 import { defragmentFile } from './bolt.ts';
 import { defragmentLevel } from './level.ts';
 
@@ -109,7 +110,7 @@ function assertTarget(path: string, options: DefragOptions): void {
   if (!isAsEtcdutl(options) || !isFile(path)) return;
   const message = `defrag of a file needs ${flagText('output')} or ${flagText('in-place')}`;
   throw new UsageError('io.not-a-directory', message, {
-    hint: `to write a new file: ${sh`etcdkit defrag ${argument(path)} -o small.db`}`,
+    hint: step('to write a new file', sh`etcdkit defrag ${argument(path)} -o small.db`),
     upstream: `stat ${join(path, 'member', 'snap', 'db')}: not a directory`,
   });
 }

@@ -2,6 +2,8 @@
 import { escapeControls } from '../../base/text/go-text.ts';
 import { humanizeBytes } from '../../base/text/humanize.ts';
 import { labeledLine, tookLine } from '../../ui/print/text.ts';
+import { step } from '../../base/text/step.ts';
+import { sh } from '../../base/text/shell.ts';
 import type { DefragResult } from './defrag.ts';
 
 export function defragText(result: DefragResult): string {
@@ -25,5 +27,5 @@ function forecastLines({ sizeBytes, diskFreeBytes, historyBytes }: DefragResult)
   );
   if (!historyBytes) return space;
   const saving = `a compaction would free about ${humanizeBytes(historyBytes)} more`;
-  return space + labeledLine('history', `${saving}: etcdctl compaction REVISION`);
+  return space + labeledLine('history', step(saving, sh`etcdctl compaction REVISION`));
 }

@@ -3,7 +3,8 @@ import { escapeControls } from '../../base/text/go-text.ts';
 import { plural } from '../../base/text/humanize.ts';
 import type { DoctorFacts } from '../../host/doctor/facts.ts';
 import { wrapped, memberText } from '../../ui/print/text.ts';
-import type { DoctorCause, DoctorMember, DoctorResult, DoctorStep } from './types.ts';
+import type { Step } from '../../base/text/step.ts';
+import type { DoctorCause, DoctorMember, DoctorResult } from './types.ts';
 
 const LABEL_WIDTH = 14;
 const COMMAND_INDENT = '     ';
@@ -61,7 +62,7 @@ function membersTable(members: readonly DoctorMember[]): string {
   return lines.join('');
 }
 
-function stepsText(steps: readonly DoctorStep[]): string {
+function stepsText(steps: readonly Step[]): string {
   const texts = steps.map(({ text, commands }, at) => {
     const heading = wrapped(steps.length > 1 ? `${at + 1}. ` : '', commands.length > 0 ? `${text}:` : text);
     const lines = commands.map((command) => COMMAND_INDENT + command);

@@ -2,6 +2,7 @@
 import type { CauseId } from '../../host/doctor/causes.ts';
 import type { ExamineOptions } from '../../host/options.ts';
 import type { Warned } from '../../ui/options.ts';
+import type { Step } from '../../base/text/step.ts';
 
 /** The options of `doctor`. */
 export interface DoctorOptions extends ExamineOptions {
@@ -23,7 +24,7 @@ export interface DoctorResult extends Warned {
   /** The faults that do not stop etcd now. The text prints them as warnings. */
   risks: DoctorCause[];
   /** The steps that are safe now, in order. */
-  steps: DoctorStep[];
+  steps: Step[];
   /** This member, and then its peers. */
   members: DoctorMember[];
   /** All members of this host, if it has several, and none was selected. The other fields describe the most urgent one. */
@@ -50,14 +51,6 @@ export interface DoctorCause {
   proof: string[];
   /** The remedy of a risk, or the dangerous remedy of a cause. */
   advice: string | null;
-}
-
-/** A step of the remedy. */
-export interface DoctorStep {
-  /** The step in words. */
-  text: string;
-  /** Shell commands, each of which needs the success of the one before. Without any, the step is done by hand. */
-  commands: string[];
 }
 
 /** One of several members on this host. */

@@ -63,6 +63,7 @@ import type { RunOptions, Warned } from '../../ui/options.ts';
 import { type ChangeOptions, readChanges } from './change-options.ts';
 import { type EditChanges, makeChanges } from './changes.ts';
 import { checkedSource } from '../../output/rewrite/checked-copy.ts';
+import { step } from '../../base/text/step.ts';
 
 /** The options of `edit`. */
 export interface EditOptions extends RunOptions, ChangeOptions {
@@ -212,20 +213,17 @@ function planOutput(
 
 function inPlaceError(dataDir: string): RefusedError {
   const steps = [
-    {
-      text: 'stop etcd on all members, copy their data directories to one host, and find the newest',
-      command: sh`etcdkit compare DIR...`,
-    },
-    {
-      text: 'edit the newest, with the changes of this command',
-      command: sh`etcdkit edit NEWEST -o edited.db CHANGES`,
-    },
-    { text: 'restore all members from the result', command: restoreCommand('edited.db', ['NEWEST']) },
+    step(
+      'stop etcd on all members, copy their data directories to one host, and find the newest',
+      sh`etcdkit compare DIR...`,
+    ),
+    step('edit the newest, with the changes of this command', sh`etcdkit edit NEWEST -o edited.db CHANGES`),
+    step('restore all members from the result', restoreCommand('edited.db', ['NEWEST'])),
   ];
   return new RefusedError(
     'edit.in-place',
     `cannot edit ${dataDir} in place: raft would not know of the edit`,
-    { steps },
+    { hint: steps },
   );
 }
 
@@ -301,7 +299,10 @@ function assertEditable({ kind, loss, warnings, damage }: Base, { name, walDir }
   if ((kind === 'database' || kind === 'received database') && loss === undefined) return;
   throw new CorruptError(damage?.code ?? 'log.start', damage?.message ?? loss ?? warnings[0]!, {
     where: damage?.where ?? { file: name },
-    hint: `recover it, and edit the result: ${sh`${recoverCommand(name, walDir)} --keep-tail -o rescued.db`}`,
+    hint: step(
+      'recover it, and edit the result',
+      sh`${recoverCommand(name, walDir)} --keep-tail -o rescued.db`,
+    ),
   });
 }
 

@@ -1,7 +1,7 @@
 /** The text of `edit`. */
 import { escapeControls } from '../../base/text/go-text.ts';
 import { humanizeBytes } from '../../base/text/humanize.ts';
-import { dataLine, labeledLine, stepLines, tookLine } from '../../ui/print/text.ts';
+import { dataLine, labeledLine, labeledLines, stepLines, tookLine } from '../../ui/print/text.ts';
 import type { EditResult } from './edit.ts';
 
 export function editText(result: EditResult): string {
@@ -11,12 +11,12 @@ export function editText(result: EditResult): string {
   const deleted = [...deletedKeys.map(({ key }) => key), ...(unlisted > 0 ? [`and ${unlisted} more`] : [])];
   return (
     `${result.dryRun ? `would edit ${escapeControls(path)}; nothing was written` : `edited ${escapeControls(path)} as ${escapeControls(output!)}`}\n` +
-    result.changes.map((change) => labeledLine('change', change)).join('') +
+    labeledLines('change', result.changes) +
     deleted.map((key, i) => dataLine(i === 0 ? 'deleted' : '', key)).join('') +
     labeledLine('size', `${humanizeBytes(result.sizeBeforeBytes)} → ${humanizeBytes(result.sizeBytes)}`) +
     labeledLine('result', `entry ${consistentIndex}, revision ${revision}, hashKV ${hashKv}`) +
-    result.notes.map((note) => labeledLine('note', note)).join('') +
-    result.warnings.map((warning) => labeledLine('warning', warning)).join('') +
+    labeledLines('note', result.notes) +
+    labeledLines('warning', result.warnings) +
     tookLine(result.tookMs) +
     (next === undefined
       ? ''

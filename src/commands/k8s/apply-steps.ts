@@ -5,18 +5,14 @@
  * drop fields of live objects. They lie in subfolders, which `kubectl apply -f` does not read. The other objects are
  * applied by the server, because kubectl would copy each into an annotation, which is limited to 256 kB.
  */
-import { argument, sh, type ShellText } from '../../base/text/shell.ts';
+import { argument, sh } from '../../base/text/shell.ts';
+import { step, type Step } from '../../base/text/step.ts';
 
 /** The subfolder for each kind that is created and never applied. */
 export const PREREQUISITE_FOLDERS: ReadonlyMap<string | undefined, string> = new Map([
   ['CustomResourceDefinition', 'definitions'],
   ['PersistentVolume', 'volumes'],
 ]);
-
-export interface ApplyStep {
-  purpose: string;
-  command: ShellText;
-}
 
 interface Manifests {
   output: string;
@@ -33,26 +29,32 @@ export function planApplySteps({
   prerequisiteCount,
   definitions,
   keptVolumes,
-}: Manifests): ApplyStep[] {
+}: Manifests): Step[] {
   const directory = argument(output.replace(/(?<=.)\/+$/, ''));
-  const steps: ApplyStep[] = [];
+  const steps: Step[] = [];
   if (prerequisiteCount > 0)
-    steps.push({
-      purpose: 'Create the definitions and volumes that are absent, and leave the others as they are',
-      command: sh`for f in ${directory}/*/*.yaml; do kubectl get -f "$f" -o name 2>/dev/null || kubectl create -f "$f"; done`,
-    });
+    steps.push(
+      step(
+        'Create the definitions and volumes that are absent, and leave the others as they are',
+        sh`for f in ${directory}/*/*.yaml; do kubectl get -f "$f" -o name 2>/dev/null || kubectl create -f "$f"; done`,
+      ),
+    );
   if (definitions.length > 0)
-    steps.push({
-      purpose: 'Wait until the definitions are established',
-      command: sh`kubectl wait --for condition=Established -f ${directory}/definitions`,
-    });
+    steps.push(
+      step(
+        'Wait until the definitions are established',
+        sh`kubectl wait --for condition=Established -f ${directory}/definitions`,
+      ),
+    );
   if (keptVolumes.length > 0)
-    steps.push({
-      purpose: 'Let the released volumes accept their claims again',
-      command: sh`for v in ${keptVolumes.map(argument)}; do ${IS_NOT_RELEASED} || ${FORGET_CLAIM}; done`,
-    });
+    steps.push(
+      step(
+        'Let the released volumes accept their claims again',
+        sh`for v in ${keptVolumes.map(argument)}; do ${IS_NOT_RELEASED} || ${FORGET_CLAIM}; done`,
+      ),
+    );
   if (fileCount > prerequisiteCount)
-    steps.push({ purpose: 'Apply the objects', command: sh`kubectl apply --server-side -f ${directory}` });
+    steps.push(step('Apply the objects', sh`kubectl apply --server-side -f ${directory}`));
   return steps;
 }
 

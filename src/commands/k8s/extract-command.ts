@@ -6,7 +6,7 @@ import { defineOperation } from '../../ui/operation.ts';
 import { writeError } from '../../ui/output.ts';
 import { DamageReport } from '../../ui/print/damage.ts';
 import { chooseFormat } from '../../ui/print/printer.ts';
-import { dataLine, hintLines, labeledLine, stepLines } from '../../ui/print/text.ts';
+import { dataLine, hintLines, labeledLine, nextStepLines, stepLines } from '../../ui/print/text.ts';
 import { SHARED_FLAGS } from '../../ui/shared-flags.ts';
 import { describeNothing, describeUnknownFields } from './absent-print.ts';
 import { planApplySteps } from './apply-steps.ts';
@@ -100,7 +100,7 @@ function extractText(result: K8sExtractResult, { flags }: CommandCall<typeof FLA
   if (keptVolumes.length > 0) text += dataLine('volume', nameFirst(keptVolumes[0]!, keptVolumes.length));
   text += referrers.map((referrer, at) => dataLine(at === 0 ? 'related' : '', referrer)).join('');
   const steps = flags['apply-ready'] ? planApplySteps(result) : [];
-  text += steps.map(({ purpose, command }) => stepLines(purpose, command)).join('');
+  text += steps.map(nextStepLines).join('');
   if (steps.length > 0 && fileCount > result.prerequisiteCount) text += stepLines(REFUSED_FILE_ADVICE);
   if (steps.length > 0 && result.helmObjectCount > 0) text += stepLines(HELM_ADVICE);
   if (steps.length > 0 && !isOnlyDeleted && missingFrom === undefined)

@@ -18,6 +18,7 @@ import type { KubeObjects, StoredObject } from '../../inspect/kube/objects.ts';
 import { findReferrers } from './referrers.ts';
 import { decodingFlags, Selection, type SelectionOptions } from './selection.ts';
 import type { Unreadable } from '../../inspect/kube/unreadable.ts';
+import { step } from '../../base/text/step.ts';
 import { readLaterVolumes } from './volumes.ts';
 
 /** The options of `k8sExtract`. */
@@ -64,7 +65,7 @@ export interface K8sExtractResult extends Warned {
   /** Summary of the matching objects that were deleted. Set only if no object was selected. */
   deletions: Deletions | null;
   /** The commands that bring the objects back, in order. Set only with `applyReady`. */
-  next: ShellText[];
+  next: string[];
 }
 
 /** Extracts the selected objects with their prerequisites. Does not create the directory if there is nothing to write. */
@@ -77,7 +78,7 @@ export async function k8sExtract(
   if (options.deleted && options.missingFrom !== undefined) throw contradiction('deleted', 'missing-from');
   if (options.deleted && !options.rev && options.until === undefined)
     throw new UsageError('usage', `${flagText('deleted')} needs ${flagText('rev')} or ${flagText('until')}`, {
-      hint: `to find the revision: ${sh`etcdkit k8s deleted ${argument(path)}`}`,
+      hint: step('to find the revision', sh`etcdkit k8s deleted ${argument(path)}`),
     });
   assertAbsentOrEmpty(options.output);
   using staged = stageDirectory(context.disk, options.output);
@@ -136,7 +137,7 @@ async function writeManifests(job: Extraction, context: Context): Promise<K8sExt
     referrers,
     referrersCommand: referrers.length > 0 ? extractReferrers(job, referrers) : null,
     deletions: selectedCount === 0 && !gone ? await findDeletions(objects, selection, options) : null,
-    next: isApplyReady ? planApplySteps(manifests).map(({ command }) => command) : [],
+    next: isApplyReady ? planApplySteps(manifests).flatMap(({ commands }) => commands) : [],
     warnings: [
       ...Array.from(unreadable.values(), ({ key, reason }) => `${key} is unreadable: ${reason}`),
       ...(unknownFields.size > 0

@@ -10,6 +10,7 @@ import { type Deletions, findDeletions } from './absence.ts';
 import { OLDER_BACKUP_STEP } from './absent-print.ts';
 import { type Catalog, readCatalog } from './catalog.ts';
 import type { KubeObjects, StoredObject } from '../../inspect/kube/objects.ts';
+import { step } from '../../base/text/step.ts';
 import { readObjects } from './input.ts';
 import { Selection, type SelectionOptions } from './selection.ts';
 import { servedObject } from './served.ts';
@@ -191,10 +192,10 @@ function notFound(
     objectCount > 1
       ? `${objectCount} with that name were deleted`
       : `it was deleted at revision ${deletions.revision}`;
-  const step = compacted ? OLDER_BACKUP_STEP : 'to list the deletions';
+  const words = compacted ? OLDER_BACKUP_STEP : 'to list the deletions';
   const lastSeen = lastRevision === null ? undefined : `--rev ${lastRevision} shows it as it was`;
-  const hint = next[0] === undefined ? lastSeen : `${step}: ${next[0]}`;
+  const hint = next[0] === undefined ? lastSeen : step(words, next[0]);
   return new ToolError('kube.not-found', objectCount === 0 ? message : `${message}: ${fate}`, {
-    ...(hint && { hint }),
+    hint,
   });
 }

@@ -7,6 +7,7 @@ import { parseSelector } from '../../format/kube/selector.ts';
 import type { JsonObject } from '../../format/proto/json-ids.ts';
 import type { Catalog } from './catalog.ts';
 import type { KubeObjects } from '../../inspect/kube/objects.ts';
+import { step } from '../../base/text/step.ts';
 import type { KubeOptions } from './input.ts';
 import { resolveResources } from './resource-words.ts';
 
@@ -96,7 +97,7 @@ export class Selection {
         );
       const input = [argument(state.path), formatFlags({ 'registry-prefix': this.#options.registryPrefix })];
       throw new ToolError('kube.kind', `unknown resource type ${JSON.stringify(word)}`, {
-        hint: `to list the stored types: ${sh`etcdkit du ${input} --by kind`}`,
+        hint: step('to list the stored types', sh`etcdkit du ${input} --by kind`),
       });
     }
   }

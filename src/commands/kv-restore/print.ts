@@ -4,6 +4,7 @@ import { plural } from '../../base/text/humanize.ts';
 import { argument, sh, type ShellText } from '../../base/text/shell.ts';
 import { flagText } from '../../ui/flags.ts';
 import { dataLine, labeledLine as line, stepLines, wrapped } from '../../ui/print/text.ts';
+import { step } from '../../base/text/step.ts';
 import type {
   KeyAction,
   KvRestoreOptions,
@@ -80,7 +81,7 @@ export function previewText(preview: KvRestorePreview): string {
   return (
     text +
     line('warning', describeBypass(kubernetesCount)) +
-    line('', `prefer manifests, for kubectl apply: ${extract}`)
+    line('', step('prefer manifests, for kubectl apply', extract))
   );
 }
 

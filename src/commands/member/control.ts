@@ -9,6 +9,8 @@ import { isDirectory } from '../../base/fs/directory.ts';
 import { findMemberDir } from '../../datadir/paths.ts';
 import { readSourceRecord, SOURCE_RECORD_NAME, type SourceRecord } from '../../datadir/source-record.ts';
 import { ToolError, UsageError } from '../../errors.ts';
+import { step } from '../../base/text/step.ts';
+import { sh } from '../../base/text/shell.ts';
 import { carryOut, gateRefusal, LocalMember, refusal } from './local-member.ts';
 import type {
   MemberControlPlan,
@@ -77,7 +79,7 @@ function assertVoter({ model: { facts, entry } }: LocalMember): void {
     'member.learner',
     `${facts.settings.name} runs, but is a learner, so it rejects its clients`,
     {
-      hint: 'unless it is a standby, give it a vote with: etcdkit member replace',
+      hint: step('unless it is a standby, give it a vote with', sh`etcdkit member replace`),
     },
   );
 }
@@ -96,7 +98,7 @@ export async function isStarted(member: LocalMember): Promise<boolean> {
   if (describeUnstarted(member.model) !== undefined)
     await member.waitFor(async () => describeUnstarted(await member.look({ isQuick: true })), {
       limitMs: ELECTION_MS,
-      hint: 'etcd already runs, so a start does not help; run: etcdkit doctor',
+      hint: step('etcd already runs, so a start does not help; run', sh`etcdkit doctor`),
     });
   assertVoter(member);
   return (await member.describeUnreadyApi()) === undefined;

@@ -36,6 +36,8 @@ import { listOtherManifests, RESTART_RUNNING_KUBELET } from '../../host/services
 import type { Context } from '../../context.ts';
 import { type DiagnosisOptions, findDiagnosedHost, readDiagnosisOptions } from '../../host/doctor/examine.ts';
 import { STOP_VERSION } from '../../host/doctor/gather/stop.ts';
+import { type Hint, step } from '../../base/text/step.ts';
+import { sh } from '../../base/text/shell.ts';
 import { moveDataAside } from './exchange.ts';
 import { makeParents, writeFiles } from './host-files.ts';
 import { endPods, openParkedPods, POD_SETTLE_MS } from './parked-pods.ts';
@@ -51,7 +53,10 @@ const STRAY_HINT =
 /** Just after a stop, the peers can still list their connections to this member, or be in an election. */
 const GATE_SETTLE_MS = 10_000;
 export const LOCK_DIRECTORY = '/run/etcdkit';
-const CONTINUE = 'the same command continues from here; if it does not get further, run: etcdkit doctor';
+const CONTINUE = step(
+  'the same command continues from here; if it does not get further, run',
+  sh`etcdkit doctor`,
+);
 const API_HINT =
   'etcd serves, so read the log of the API server in /var/log/pods; etcdkit member start waits again';
 const API_NOT_CHECKED =
@@ -213,7 +218,7 @@ export class LocalMember {
   /** Repeats `attempt` until it returns no reason to wait. Throws `member.deadline`, and the reason of an abort. */
   async waitFor(
     attempt: () => Promise<string | undefined>,
-    { limitMs = Infinity, hint = CONTINUE } = {},
+    { limitMs = Infinity, hint = CONTINUE }: { limitMs?: number; hint?: Hint } = {},
   ): Promise<void> {
     const { notice } = this.#context;
     const endMs = Math.min(this.#endMs, Date.now() + limitMs);
@@ -227,7 +232,10 @@ export class LocalMember {
   }
 
   /** Throws `member.deadline` after `endMs`, and the reason of an interruption. */
-  #assertTimeLeft(reason: string, { endMs = this.#endMs, hint = CONTINUE } = {}): void {
+  #assertTimeLeft(
+    reason: string,
+    { endMs = this.#endMs, hint = CONTINUE }: { endMs?: number; hint?: Hint } = {},
+  ): void {
     this.#context.signal?.throwIfAborted();
     if (Date.now() > endMs) throw new ToolError('member.deadline', `the time is up: ${reason}`, { hint });
   }

@@ -1,6 +1,6 @@
 /** The text of the plans and the results of the commands that change the member of this host. */
 import { joinWithAnd } from '../../base/text/humanize.ts';
-import { labeledLine, wrapped } from '../../ui/print/text.ts';
+import { labeledLine, labeledLines, wrapped } from '../../ui/print/text.ts';
 import type {
   MemberControlPlan,
   MemberOutcome,
@@ -17,23 +17,22 @@ const numberedSteps = (steps: readonly MemberStep[]): string =>
 const keptDataText = (paths: readonly string[]): string =>
   paths.map((path) => labeledLine('old data', `${path}; remove it when you no longer need it`)).join('');
 
-const notesText = (notes: readonly string[]): string =>
-  notes.map((note) => labeledLine('note', note)).join('');
-
-const warningsText = (warnings: readonly string[]): string =>
-  warnings.map((warning) => labeledLine('warning', warning)).join('');
-
 export function controlPlanText({ name, steps, notes, warnings }: MemberControlPlan, verb: string): string {
   return (
-    wrapped('', `Plan to ${verb} ${name}:`) + numberedSteps(steps) + notesText(notes) + warningsText(warnings)
+    wrapped('', `Plan to ${verb} ${name}:`) +
+    numberedSteps(steps) +
+    labeledLines('note', notes) +
+    labeledLines('warning', warnings)
   );
 }
 
 /** Returns the result of `member stop`, `member start` or `member install`. */
 export function controlText(result: MemberControlPlan & MemberOutcome, verb: string): string {
-  if (result.steps.length === 0) return wrapped('', stateText(result)) + notesText(result.notes);
+  if (result.steps.length === 0) return wrapped('', stateText(result)) + labeledLines('note', result.notes);
   if (result.dryRun) return controlPlanText(result, verb) + UNCHANGED;
-  return wrapped('', stateText(result)) + keptDataText(result.keptPaths) + warningsText(result.warnings);
+  return (
+    wrapped('', stateText(result)) + keptDataText(result.keptPaths) + labeledLines('warning', result.warnings)
+  );
 }
 
 function stateText({ name, state, absentNames: absent, revision }: MemberControlPlan): string {
@@ -51,8 +50,8 @@ export function replacePlanText({ name, sourceNames, steps, warnings, notes }: M
   return [
     wrapped('', `Plan to replace ${name} with the data of ${joinWithAnd(sourceNames) || 'its cluster'}:`),
     numberedSteps(steps),
-    warningsText(warnings),
-    notesText(notes),
+    labeledLines('warning', warnings),
+    labeledLines('note', notes),
   ].join('');
 }
 
@@ -62,14 +61,14 @@ export function replaceText(result: MemberReplaceResult): string {
     const remedy = 'To replace it anyway, add --copy-from with the name of another member.';
     return (
       wrapped('', `${name} serves in its cluster, so nothing was changed. ${remedy}`) +
-      notesText(result.notes) +
-      warningsText(result.warnings)
+      labeledLines('note', result.notes) +
+      labeledLines('warning', result.warnings)
     );
   }
   if (result.dryRun) return replacePlanText(result) + UNCHANGED;
   return [
     wrapped('', `${name} is replaced: it serves as member ${memberId}, at revision ${revision}`),
     keptDataText(result.keptPaths),
-    warningsText(result.warnings),
+    labeledLines('warning', result.warnings),
   ].join('');
 }

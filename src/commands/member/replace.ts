@@ -26,6 +26,8 @@ import {
 } from '../../host/doctor/model.ts';
 import { editSettings } from '../../host/edit.ts';
 import type { Context } from '../../context.ts';
+import { renderList, step } from '../../base/text/step.ts';
+import { sh } from '../../base/text/shell.ts';
 import { readForEdit, writeFiles } from './host-files.ts';
 import { carryOut, gateRefusal, LocalMember } from './local-member.ts';
 import {
@@ -164,10 +166,10 @@ class Replacement {
       loss,
       keptPaths: this.#member.keptPaths,
       alarms,
-      warnings: [
+      warnings: renderList([
         ...(loss === null ? [] : [`writes of this member may be given up: ${loss}`]),
-        ...alarms.map((alarm) => `alarm ${alarm} is active; afterwards, run: etcdkit doctor`),
-      ],
+        ...alarms.map((alarm) => step(`alarm ${alarm} is active; afterwards, run`, sh`etcdkit doctor`)),
+      ]),
       notes: describeUncompared(model),
     };
   }

@@ -9,8 +9,9 @@ import { Pacer } from '../../base/work/pacer.ts';
 import { findLaterWrites } from '../../check/later-writes.ts';
 import type { Context } from '../../context.ts';
 import type { SourceRecord } from '../../datadir/source-record.ts';
-import { type HintStep, RefusedError } from '../../errors.ts';
+import { RefusedError } from '../../errors.ts';
 import type { DataPlace } from '../../host/host.ts';
+import { type Step, step } from '../../base/text/step.ts';
 import { findOldData, type OldFiles } from './old-data.ts';
 
 interface Comparison {
@@ -37,24 +38,23 @@ export async function compareOldData(
     return [`the restore gives up ${writes} after revision ${source.revision}; the old data keeps them`];
   const reason = `${old.memberDir} has ${writes} that the restore lacks, because its source was behind this member`;
   throw new RefusedError('member.refused', `${refusal.start}: ${reason}. ${refusal.override}`, {
-    steps: planJoin(old, source),
+    hint: planJoin(old, source),
   });
 }
 
 /** Returns the commands that recover from the old data and the source together. */
-function planJoin({ memberDir, walDir }: OldFiles, source: SourceRecord): HintStep[] {
+function planJoin({ memberDir, walDir }: OldFiles, source: SourceRecord): Step[] {
   const own = [memberDir, ...(dirname(walDir) === memberDir ? [] : [walDir])];
   const isHere = source.hostname === hostname() && source.paths.every(isThere);
   const isOwn = (path: string): boolean => [...own, dirname(memberDir)].some((one) => isSameFile(one, path));
   const paths = source.paths.filter((path) => !isHere || !isOwn(path));
   const inputs = isHere ? paths : paths.map((_, at) => freeName(at === 0 ? 'rescue-source' : 'rescue-wal'));
-  const copies = (isHere ? [] : paths).map((path, at) => ({
-    text: `to keep them, copy ${at === 0 ? 'the source of the restore' : 'its WAL'} to this host`,
-    command: copyFromSsh(source.address ?? source.hostname, path, inputs[at]!),
-  }));
+  const copies = (isHere ? [] : paths).map((path, at) =>
+    step(
+      `to keep them, copy ${at === 0 ? 'the source of the restore' : 'its WAL'} to this host`,
+      copyFromSsh(source.address ?? source.hostname, path, inputs[at]!),
+    ),
+  );
   const recover = sh`etcdkit recover ${[...own, ...inputs].map(argument)} --keep-tail -o ${argument(freeName('rescued', '.db'))}`;
-  return [
-    ...copies,
-    { text: 'with this member stopped, join both, and restore the result', command: recover },
-  ];
+  return [...copies, step('with this member stopped, join both, and restore the result', recover)];
 }

@@ -51,6 +51,7 @@ import {
 } from '../../output/rewrite/exclusive.ts';
 import { removeLeftovers } from '../../output/rewrite/replacement.ts';
 import type { Filled, RunOptions, Warned } from '../../ui/options.ts';
+import { step } from '../../base/text/step.ts';
 
 /** The options of `migrate`. */
 export interface MigrateOptions extends RunOptions {
@@ -173,7 +174,7 @@ function notMigratable({ name, kind }: OpenedInput, target: MinorVersion): ToolE
     where: { file: name },
     hint:
       kind === 'backup'
-        ? `if it is intact, restore it for that version: ${restore}`
+        ? step('if it is intact, restore it for that version', restore)
         : 'pass the directory that contains member/',
     upstream: `stat ${join(name, MEMBER_DIRECTORY, SNAP_DIRECTORY, DATABASE_NAME)}: no such file or directory`,
   });

@@ -17,7 +17,8 @@ import {
   SUPPORTED_VERSIONS,
   traitsOf,
 } from '../../store/versions.ts';
-import { rebuildSteps, snapshotSteps } from '../../check/cluster-rebuild.ts';
+import { rebuildStep, snapshotSteps } from '../../check/cluster-rebuild.ts';
+import { type Hint, type Sentence, step } from '../../base/text/step.ts';
 
 /** The changes that a migration will make. */
 export interface MigrationPlan {
@@ -114,13 +115,15 @@ function assertNoDivergence(
   );
 }
 
-function clusterHint(found: readonly Obstacle[], { dataDir, walDir, from, target }: PlanOptions): string {
+function clusterHint(found: readonly Obstacle[], { dataDir, walDir, from, target }: PlanOptions): Hint {
   const version = formatMinor(target);
-  if (compareMinor(target, from) <= 0) return rebuildSteps(version);
+  if (compareMinor(target, from) <= 0) return rebuildStep(version);
   const wal = walDir === undefined ? '' : sh` --wal-dir ${argument(walDir)}`;
   const v2 = found.find(({ kind }) => kind === 'v2-request');
-  const first = v2 ? `${v2.message}\n${snapshotSteps(traitsOf(from).supportedAs)}\nthen ` : '';
-  return `${first}upgrade without migrate, because etcd raises the storage version itself:\n  ${sh`etcdkit upgrade check ${argument(dataDir)}${wal} --to ${argument(version)}`}`;
+  const check = sh`etcdkit upgrade check ${argument(dataDir)}${wal} --to ${argument(version)}`;
+  const upgrade = 'upgrade without migrate, because etcd raises the storage version itself';
+  if (!v2) return step(upgrade, check);
+  return [v2.message, snapshotSteps(traitsOf(from).supportedAs), step(`then ${upgrade}`, check)];
 }
 
 /** Plans the fix. Throws if the WAL has intact records after a torn write, because the fix would discard them. */
@@ -193,7 +196,7 @@ function explained(
   const where = { file: options.dataDir };
   if (listDivergingChanges(options.target, state, { hasFix: true }).length > 0)
     return new RefusedError(error.code, error.message, { where, hint: clusterHint(found, options) });
-  const hints: string[] = [];
+  const hints: Sentence[] = [];
   let left = fix ? leftBy(fix, found, state, options) : found;
   if (!fix) {
     try {
@@ -219,8 +222,8 @@ function explained(
       `save the v2 data with an etcdctl of 3.5 first; ${FIX_FLAG} together with --force leaves it behind`,
     );
   }
-  if (hints.length === 0) hints.push(sh`etcdkit verify ${argument(options.dataDir)}`);
-  return new RefusedError(error.code, error.message, { where, hint: hints.join('\n') });
+  if (hints.length === 0) hints.push(step('', sh`etcdkit verify ${argument(options.dataDir)}`));
+  return new RefusedError(error.code, error.message, { where, hint: hints });
 }
 
 function remarksOn(

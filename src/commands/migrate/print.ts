@@ -1,6 +1,6 @@
 /** The text of `migrate`. */
 import { escapeControls } from '../../base/text/go-text.ts';
-import { labeledLine, tookLine } from '../../ui/print/text.ts';
+import { labeledLines, tookLine } from '../../ui/print/text.ts';
 import type { MigrateResult } from './migrate.ts';
 
 export function migrateText(result: MigrateResult): string {
@@ -9,9 +9,9 @@ export function migrateText(result: MigrateResult): string {
   const done = dryRun ? 'would migrate' : 'migrated';
   return (
     `${changed ? `${done} ${path} from ${from} to ${to}` : `${path} is already at ${to} and was not changed`}\n` +
-    fixes.map((fix) => labeledLine('fix', fix)).join('') +
-    warnings.map((warning) => labeledLine('WARNING', warning)).join('') +
-    notes.map((note) => labeledLine('note', note)).join('') +
+    labeledLines('fix', fixes) +
+    labeledLines('WARNING', warnings) +
+    labeledLines('note', notes) +
     tookLine(result.tookMs)
   );
 }

@@ -4,7 +4,7 @@ import { latin1 } from '../../base/bytes/order.ts';
 import { plural, withCommas } from '../../base/text/humanize.ts';
 import { argument, sh } from '../../base/text/shell.ts';
 import { formatTime } from '../../base/text/time.ts';
-import { adviceParts } from '../../check/advice.ts';
+import { adviceSteps } from '../../check/advice.ts';
 import { countsAsDamage, worstOutcome } from '../../check/outcome.ts';
 import { type Facts, hasLayer, type VerifyReport } from '../../check/report.ts';
 import { describeVerifyVerdict, listVerdictLimits } from '../../check/verdict-text.ts';
@@ -92,9 +92,11 @@ function verdict(report: VerifyReport, explanation?: Content): Markup {
   const { kind, damageCount, layers, starts } = report;
   const [word, ...limit] = describeVerifyVerdict(report).split(', ');
   const tone = listVerdictLimits(report).length > 0 ? 'failed' : worstOutcome([report]);
-  const next = adviceParts(report.next).map((part) =>
-    typeof part === 'string' ? part : markup`<code class="command">${part.command}</code>`,
-  );
+  const next = adviceSteps(report.next).map(({ text, commands }, at) => [
+    at > 0 ? '; ' : '',
+    text && commands.length > 0 ? `${text}: ` : text,
+    commands.map((command) => markup`<code class="command">${command}</code>`),
+  ]);
   const checked = layers
     .filter(
       ({ layer, status, fatal, lossy }) =>

@@ -23,6 +23,7 @@ import type { SchemaState } from '../../store/schema/state.ts';
 import { type OldMembers, withoutMembers } from './old-members.ts';
 import type { RestoreRequest } from './request.ts';
 import type { MemberTarget, RestoreTarget } from '../../output/member-target.ts';
+import { step } from '../../base/text/step.ts';
 
 /** A member that this run creates a directory for. */
 export interface Local {
@@ -152,13 +153,13 @@ export function deriveInitialCluster(
   const hasLearner = proposed.some(({ isLearner }) => isLearner);
   const commandLine = repeat?.(until) ?? sh`etcdkit restore BACKUP --all-members DIR`;
   const steps = [
-    {
-      text: `check the members in this command${doubt}${hasLearner ? '; all will vote, unless --learner names them' : ''}`,
-      command: sh`${commandLine} ${option('initial-cluster', formatCluster(proposed) || 'NAME=URL')}`,
-    },
+    step(
+      `check the members in this command${doubt}${hasLearner ? '; all will vote, unless --learner names them' : ''}`,
+      sh`${commandLine} ${option('initial-cluster', formatCluster(proposed) || 'NAME=URL')}`,
+    ),
   ];
   const message = `cannot take the members from the input: ${problems.join('; ')}`;
-  throw new UsageError('restore.membership', message, { steps });
+  throw new UsageError('restore.membership', message, { hint: steps });
 }
 
 /** Returns whether `--learner` may have an id, which only the input can resolve. */

@@ -8,6 +8,7 @@ import { describeFirstLoss, type KnownLosses, lacksOnlyTail } from '../../recove
 import type { Recovery } from '../../recovery/recover.ts';
 import type { RestoreRequest } from './request.ts';
 import { pickFirstTarget, locateWalDir } from '../../output/member-target.ts';
+import { step } from '../../base/text/step.ts';
 
 /** Throws `UsageError` if an option for directories is given with a file, or the reverse. */
 export function assertOptionsApply({ path, isDirectory }: OpenedInput, options: RestoreRequest): void {
@@ -42,8 +43,8 @@ function lossError(plan: KnownLosses, input: OpenedInput, walDir: string | undef
   const isWalMissing = input.isDirectory && listNames(input.walFiles.walDir).length === 0;
   const remedy = isWalMissing
     ? 'use --source-wal-dir if the WAL is elsewhere'
-    : `to see all losses: ${recoverCommand(input.name, walDir)}`;
+    : step('to see all losses', recoverCommand(input.name, walDir));
   return new RefusedError('recover.loss', `restoring ${input.name} can lose data: ${loss}`, {
-    hint: lacksOnlyTail(plan) ? 'pass --keep-tail' : `${remedy}\n--accept-loss restores what is left`,
+    hint: lacksOnlyTail(plan) ? 'pass --keep-tail' : [remedy, '--accept-loss restores what is left'],
   });
 }

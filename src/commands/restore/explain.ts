@@ -5,6 +5,7 @@ import { type Adviser, explainInputError } from '../../check/input-error.ts';
 import { CorruptError, ToolError } from '../../errors.ts';
 import { findFileCause } from '../../input/file-cause.ts';
 import type { OpenedInput } from '../../input/input.ts';
+import { hintSteps, step } from '../../base/text/step.ts';
 import type { RequiredDigest } from './source.ts';
 
 interface Explained {
@@ -42,7 +43,7 @@ export function isInputDamage(error: unknown, path: string): error is ToolError 
 export function explainDamage(damage: ToolError, input: OpenedInput): Promise<unknown> {
   return explainFile(damage, input, (hints) => [
     ...hints,
-    `to see the damage: ${verifyCommand(input.name, undefined)}`,
+    step('to see the damage', verifyCommand(input.name, undefined)),
     'to restore the keys that are left, add --accept-loss',
   ]);
 }
@@ -56,7 +57,7 @@ export async function afterFailedRecovery(
   if (!(failure instanceof ToolError)) return failure;
   if (failure.code === 'recover.nothing') return await explainFile(damage, input);
   const isRefused = failure.code === 'recover.loss' && damage instanceof CorruptError;
-  return isRefused ? await explainFile(damage, input, () => [failure.hint!]) : failure;
+  return isRefused ? await explainFile(damage, input, () => hintSteps(failure)) : failure;
 }
 
 async function explainFile(damage: ToolError, input: OpenedInput, advise?: Adviser): Promise<unknown> {

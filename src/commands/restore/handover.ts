@@ -35,7 +35,7 @@ import { boltSource } from '../../store/rewrite.ts';
 import { knownVersion, type Version } from '../../store/versions.ts';
 import { OutputFile } from '../../output/file.ts';
 import { writeBackup } from '../../output/write-backup.ts';
-import { type NextStep, step } from './next-steps.ts';
+import { step, type Step } from '../../base/text/step.ts';
 import type { RestoreRequest } from './request.ts';
 import type { RestoreResult } from './result.ts';
 
@@ -56,7 +56,7 @@ export interface HandoverOptions extends Omit<RestoreRequest, 'root'> {
 /** The option with which the reset gets the token, and the steps that provide it. */
 interface TokenPlan {
   flag: ShellPart;
-  steps: NextStep[];
+  steps: Step[];
 }
 
 /**
@@ -124,7 +124,7 @@ function planResetSteps(
   token: TokenPlan,
   { kind, root }: HandoverOptions,
   { environment }: Context,
-): NextStep[] {
+): Step[] {
   const unit = argument(RANCHER_UNITS[kind]);
   const server = rancherServerDirectory(root, kind);
   const db = argument(root.isForeign ? `${server}/db` : root.resolve(`${server}/db`));

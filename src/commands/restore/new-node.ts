@@ -15,8 +15,8 @@ import { listInterfaces } from '../../host/machine.ts';
 import { KUBELET_KUBECONFIG, type NewNode, planNewNode } from '../../host/new-node.ts';
 import type { Root } from '../../host/root.ts';
 import { OutputFile } from '../../output/file.ts';
+import type { Step } from '../../base/text/step.ts';
 import { type KubeadmCluster, listPathFlags, readKubeadmCluster } from './kubeadm-cluster.ts';
-import type { NextStep } from './next-steps.ts';
 import type { RestoreRequest } from './request.ts';
 import type { RestoreResult } from './result.ts';
 
@@ -39,7 +39,7 @@ export async function prepareNewNode(
   result: RestoreResult,
   options: RestoreRequest,
   context: Context,
-): Promise<NextStep[] | undefined> {
+): Promise<Step[] | undefined> {
   const { target, initialCluster } = options;
   const isForOthers = initialCluster !== undefined && result.members.length > 1;
   if (!('allMembers' in target) || result.dryRun || isForOthers) return undefined;

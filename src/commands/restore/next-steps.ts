@@ -11,6 +11,7 @@ import { DEFAULT_QUOTA } from '../../datadir/start.ts';
 import { compareVersions, TRAITS, type Version } from '../../store/versions.ts';
 import { SOURCE_RECORD_NAME } from '../../datadir/source-record.ts';
 import { MEMBER_DIRECTORY } from '../../format/datadir.ts';
+import { step, type Step } from '../../base/text/step.ts';
 import type { HostService } from './request.ts';
 
 export interface PlannedMember {
@@ -21,14 +22,6 @@ export interface PlannedMember {
   /** Data directory of the member. Absent if this run does not restore the member. */
   dataDir?: string;
   walDir?: string;
-}
-
-/** One step, with the commands that carry it out. */
-export interface NextStep {
-  /** The action, and the hosts that it concerns. */
-  text: string;
-  /** The commands for a shell. */
-  commands: string[];
 }
 
 interface Data {
@@ -110,9 +103,7 @@ export function findServices(
 const isTooOld = (version: Version, restoredFor: Version): boolean =>
   TRAITS[version].hasStorageVersion && compareVersions(version, restoredFor) < 0;
 
-export const step = (text: string, commands: ShellText[] = []): NextStep => ({ text, commands });
-
-export function planNextSteps(restored: Restored): NextStep[] {
+export function planNextSteps(restored: Restored): Step[] {
   const { members, isAllMembers, isTokenRandom, targetVersion } = restored;
   if (members.some(({ peerUrls }) => POD_HOST.test(parseHost(peerUrls[0]!))))
     return [
@@ -162,7 +153,7 @@ const commandAt = ({ host, service }: Place, words: ShellText): ShellText =>
  * Returns the `member` commands. This host's members come first, so that their checks precede any start. In a rescue, each
  * stop compares the data of its host with the source, so a refusal comes before any data is replaced.
  */
-function installSteps(restored: Restored): NextStep[] {
+function installSteps(restored: Restored): Step[] {
   const { members, leftOut = [], isRescue = false } = restored;
   // An earlier restore may have left its directory on that host.
   const copyName = `restore-${formatId(restored.clusterId).slice(0, 8)}`;
@@ -210,7 +201,7 @@ function installSteps(restored: Restored): NextStep[] {
   ].filter(({ commands }) => commands.length > 0);
 }
 
-function manualSteps(restored: Restored): NextStep[] {
+function manualSteps(restored: Restored): Step[] {
   const { members, isAllMembers, isTokenRandom } = restored;
   const locals = members.filter(({ dataDir }) => dataDir !== undefined);
   const others = members.filter((member) => !locals.includes(member)).map(({ name }) => name);

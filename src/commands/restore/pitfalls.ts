@@ -6,6 +6,7 @@ import { DEFAULT_PEER_URLS } from '../../datadir/cluster-plan.ts';
 import { nonUtf8Name } from '../../datadir/upgrade.ts';
 import type { SchemaState } from '../../store/schema/state.ts';
 import { parseVersion, type Version } from '../../store/versions.ts';
+import { step, type Step } from '../../base/text/step.ts';
 import { type Bump, BUMP_MARGIN } from './bump.ts';
 
 /** The defaults that a restore applied, or could not apply. */
@@ -87,10 +88,13 @@ interface Restored {
  * Returns a note if the only member has the default peer URL. etcd keeps using the stored URL even if it is started
  * with a different one.
  */
-export function peerUrlNotes({ members: [member, ...others] }: Restored): string[] {
+export function peerUrlNotes({ members: [member, ...others] }: Restored): Step[] {
   if (others.length > 0 || member?.peerUrls.join() !== DEFAULT_PEER_URLS) return [];
   return [
-    `other hosts cannot reach the default peer URL ${DEFAULT_PEER_URLS}; before adding a member, run on its host: ${sh`etcdkit ctl --host member update ${argument(formatId(member.id))} --peer-urls=URL`}`,
+    step(
+      `other hosts cannot reach the default peer URL ${DEFAULT_PEER_URLS}; before adding a member, run on its host`,
+      sh`etcdkit ctl --host member update ${argument(formatId(member.id))} --peer-urls=URL`,
+    ),
   ];
 }
 

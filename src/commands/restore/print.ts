@@ -7,7 +7,7 @@ import { INCLUDED_DIRECTORY } from '../../format/archive/entry-name.ts';
 import { type ReportEntry, toRow } from '../../ui/report-entry.ts';
 import type { RestoreResult } from './result.ts';
 import { describeOrigin } from '../../store/schema/origin.ts';
-import { dataLine, labeledLine as line, tookLine, wrapped } from '../../ui/print/text.ts';
+import { dataLine, labeledLine as line, labeledLines, tookLine, wrapped } from '../../ui/print/text.ts';
 
 /** Returns the text result. */
 export function restoreText(result: RestoreResult, { isVerbose }: { isVerbose: boolean }): string {
@@ -50,8 +50,7 @@ export function restoreText(result: RestoreResult, { isVerbose }: { isVerbose: b
       `${humanizeBytes(neededBytes)} needed in ${path}, of ${humanizeBytes(freeBytes)} free`,
     );
   }
-  for (const note of result.notes) text += line('note', note);
-  for (const warning of result.warnings) text += line('warning', warning);
+  text += labeledLines('note', result.notes) + labeledLines('warning', result.warnings);
   text += tookLine(result.tookMs);
   for (const [i, step] of result.steps.entries()) {
     text += (i === 0 ? 'next steps (stop if a command fails)\n' : '') + wrapped(`  ${i + 1}. `, step.text);

@@ -32,6 +32,7 @@ import { readRequest, type RestoreCaller, type RestoreOptions, type RestoreReque
 import type { RestoreResult } from './result.ts';
 import { readFacts, RequiredDigest, type SnapshotFacts } from './source.ts';
 import { assertSpace, pickFirstTarget } from '../../output/member-target.ts';
+import { listSteps, renderList } from '../../base/text/step.ts';
 import { rehearsePlan, stageAndCommit } from './stage.ts';
 import { summarizeRestore } from './summary.ts';
 import { logPaths } from './upstream-log.ts';
@@ -143,13 +144,13 @@ async function restoreRecovered(input: OpenedInput, options: RestoreRequest): Pr
   const source = await recoveredSource(input, recovery);
   const given = await planGivenTargets(source.path, options, context);
   const report = await restoreSource(source, { ...options, owner, given, began }, context);
-  const notes = [...describeRecovery(recovery.report), ...report.notes];
-  const warnings = [
+  const notes = renderList([...describeRecovery(recovery.report), ...listSteps(report.notes)]);
+  const warnings = renderList([
     ...recovery.report.warnings,
     ...describeLosses(recovery.report),
     ...describePeers(withoutMembers(source.members ?? [], findUnstarted(source)).length),
-    ...report.warnings,
-  ];
+    ...listSteps(report.warnings),
+  ]);
   // The notes and warnings already say what this recovery has done.
   const { verdict, origin } = recovery.report;
   return {

@@ -10,7 +10,7 @@ import type { Member } from '../../format/proto/member-json.ts';
 import type { Bump } from './bump.ts';
 import type { DatabaseResult, PageLayout } from './database.ts';
 import { endsDowngrade } from './edits.ts';
-import { neededFlags, type NextStep, planNextSteps, type PlannedMember } from './next-steps.ts';
+import { neededFlags, planNextSteps, type PlannedMember } from './next-steps.ts';
 import type { OldMembers } from './old-members.ts';
 import {
   choiceNotes,
@@ -22,6 +22,8 @@ import {
 } from './pitfalls.ts';
 import type { HostService } from './request.ts';
 import type { SpaceNeed } from '../../output/member-target.ts';
+import { renderList, type Sentence, step, type Step } from '../../base/text/step.ts';
+import { sh } from '../../base/text/shell.ts';
 
 /** The result of `restore`. */
 export interface RestoreResult {
@@ -89,7 +91,7 @@ export interface RestoreResult {
   /** Losses, doubts about the input, and conditions that etcd needs in order to serve the result. */
   warnings: string[];
   /** Steps that lead to a running cluster, on one host or several. Empty for a dry run. */
-  steps: NextStep[];
+  steps: Step[];
   /** Duration of the work. */
   tookMs: number;
 }
@@ -184,13 +186,17 @@ export function makeResult(facts: Facts): RestoreResult {
     includedPaths: facts.includedPaths,
     space: facts.space,
     // etcdutl does not warn of these.
-    notes: [...choiceNotes(choices, facts), ...(facts.isCompatible ? cautions : []), ...listNotes(facts)],
-    warnings: [
+    notes: renderList([
+      ...choiceNotes(choices, facts),
+      ...(facts.isCompatible ? cautions : []),
+      ...listNotes(facts),
+    ]),
+    warnings: renderList([
       ...(facts.isCompatible ? [] : cautions),
       ...choiceWarnings(choices),
       ...leftMemberWarnings(members, [...facts.oldMembers, { members: facts.leftOut }]),
       ...startWarnings(facts, state),
-    ],
+    ]),
     steps: dryRun ? [] : planNextSteps(restored),
     tookMs: facts.tookMs,
   };
@@ -232,18 +238,24 @@ function isDowngrading({
 }
 
 /** Returns what the input lacks, and what the operator must do after the start. */
-function listCautions(facts: Facts): string[] {
-  const cautions = facts.omittedUrls.map(
+function listCautions(facts: Facts): Sentence[] {
+  const cautions: Sentence[] = facts.omittedUrls.map(
     (url) => `the member at ${url} is left out: it was added, and had not started when the input was written`,
   );
   for (const { memberId, alarm } of facts.snapshot.state.alarms) {
     cautions.push(
-      `alarm ${alarmName(alarm)} of old member ${memberId.toString(16)} stays active; after the start, this prints the commands that clear it: etcdkit doctor`,
+      step(
+        `alarm ${alarmName(alarm)} of old member ${memberId.toString(16)} stays active; after the start, this prints the commands that clear it`,
+        sh`etcdkit doctor`,
+      ),
     );
   }
   if (isDowngrading(facts))
     cautions.push(
-      'the downgrade that was enabled in the old cluster goes on; to stop it: etcdctl downgrade cancel',
+      step(
+        'the downgrade that was enabled in the old cluster goes on; to stop it',
+        sh`etcdctl downgrade cancel`,
+      ),
     );
   for (const { flag, value, reason } of neededFlags({ ...facts, databaseBytes: facts.result.sizeBytes }))
     cautions.push(`etcd needs --${flag} ${value}: ${reason}`);
@@ -255,7 +267,7 @@ function listCautions(facts: Facts): string[] {
   return [...cautions, ...describeOriginDoubts(originOf(state, revision))];
 }
 
-function listNotes(facts: Facts): string[] {
+function listNotes(facts: Facts): Sentence[] {
   const notes: string[] = [];
   if (facts.members.some(isUnnamed))
     notes.push('the backup wrongly lists voters as learners without a name; each takes the name of its host');

@@ -12,6 +12,8 @@ import { newestRevision } from '../../store/mvcc/newest-revision.ts';
 import { readSmallRows, type Row } from '../../store/schema/rows.ts';
 import { decodeSchema, schemaVersionOf, type SchemaState } from '../../store/schema/state.ts';
 import type { Version } from '../../store/versions.ts';
+import { step } from '../../base/text/step.ts';
+import { sh } from '../../base/text/shell.ts';
 
 /** Properties of a backup that are needed before it is copied. */
 export interface SnapshotFacts {
@@ -73,7 +75,10 @@ export class RequiredDigest {
       return;
     throw changedWhileRead(
       { source: { name } },
-      'restore from a copy that is not being written; for a running member, use: etcdkit ctl --host snapshot save FILE',
+      step(
+        'restore from a copy that is not being written; for a running member, use',
+        sh`etcdkit ctl --host snapshot save FILE`,
+      ),
     );
   }
 
@@ -114,7 +119,10 @@ function missingDigest(path: string): ToolError {
   return new ToolError('backup.digest-missing', `${path} does not end with a SHA-256 digest`, {
     where: { file: path },
     upstream: 'snapshot missing hash but --skip-hash-check=false',
-    hint: 'if it is a backup, it was cut off: fetch it again\nif it is a copy of member/snap/db, add --skip-hash-check',
+    hint: [
+      'if it is a backup, it was cut off: fetch it again',
+      'if it is a copy of member/snap/db, add --skip-hash-check',
+    ],
   });
 }
 

@@ -4,6 +4,8 @@ import { UsageError } from '../../errors.ts';
 import { type CommandCall, defineCommand } from '../../ui/command.ts';
 import { writeOut } from '../../ui/output.ts';
 import { wrapped } from '../../ui/print/text.ts';
+import { step } from '../../base/text/step.ts';
+import { sh } from '../../base/text/shell.ts';
 
 /** JSON array with the file name and the Markdown of each runbook. Only the bundle defines it. */
 declare const EMBEDDED_RUNBOOKS: string | undefined;
@@ -58,7 +60,7 @@ export const runbook = defineCommand({
 async function run({ operands: [name], flags }: CommandCall): Promise<void> {
   if (name !== undefined && !PAGES.has(name))
     throw new UsageError('usage', `there is no runbook ${JSON.stringify(name)}`, {
-      hint: 'to list them: etcdkit runbook',
+      hint: step('to list them', sh`etcdkit runbook`),
     });
   const items = (name === undefined ? [...PAGES.keys()] : [name]).map(readRunbook);
   if (flags['write-out'] === 'json') writeOut(`${JSON.stringify(items)}\n`);

@@ -5,7 +5,8 @@ import { restoreCommand } from '../../check/advice.ts';
 import type { InputPaths } from '../../datadir/paths.ts';
 import type { ObstacleKind } from '../../datadir/upgrade.ts';
 import { TRAITS, type Version } from '../../store/versions.ts';
-import { FIRST_WITHOUT_V2, rebuildSteps, snapshotSteps } from '../../check/cluster-rebuild.ts';
+import { FIRST_WITHOUT_V2, rebuildStep, snapshotSteps } from '../../check/cluster-rebuild.ts';
+import { type Hint, type Sentence, step } from '../../base/text/step.ts';
 import { pathBetween } from './order.ts';
 
 export interface Situation {
@@ -19,41 +20,49 @@ export interface Situation {
   canFix(version: Version): boolean;
 }
 
-/** Returns the remedies for an obstacle, one per line. */
-export function adviceOn(kind: ObstacleKind, situation: Situation): string {
+/** Returns the remedies for an obstacle. */
+export function adviceOn(kind: ObstacleKind, situation: Situation): Hint {
   const { path, from, to, input } = situation;
   if (kind === 'non-utf8-name')
     return 'on etcd 3.6 or older, replace it with a UTF-8 name (etcdctl role delete, etcdctl user delete), then check again';
-  if (input.memberDir === undefined) return sh`${restoreCommand(path)} --target-version ${argument(to)}`;
-  if (kind === 'start') return sh`etcdkit verify ${argument(path)}`;
+  if (input.memberDir === undefined)
+    return step('', sh`${restoreCommand(path)} --target-version ${argument(to)}`);
+  if (kind === 'start') return step('', sh`etcdkit verify ${argument(path)}`);
   const isMigratable = TRAITS[from].storesTerm && kind !== 'learners';
   const ways = [whileItRuns(kind, situation)];
   // That fix corrects the member rows for later versions too.
   const versions: Version[] =
     kind === 'membership' || kind === 'marked-removed' ? [to, FIRST_WITHOUT_V2] : [to];
   const fixed = versions.find((version) => situation.canFix(version));
-  if (isMigratable && fixed === undefined) ways.push(`${ways[0] ? 'or ' : ''}${rebuildSteps(to)}`);
-  else if (isMigratable)
+  if (isMigratable && fixed === undefined) ways.push(rebuildStep(to, ways[0] ? 'or ' : ''));
+  else if (isMigratable) {
+    const migrate = migrateCommand({ ...situation, to: fixed! });
     ways.push(
-      `when it is stopped: ${migrateCommand({ ...situation, to: fixed! })}${kind === 'v2-content' ? ' --force, which discards the v2 data' : ''}`,
+      kind === 'v2-content'
+        ? step('when it is stopped (--force discards the v2 data)', sh`${migrate} --force`)
+        : step('when it is stopped', migrate),
     );
+  }
   // etcd 3.6 crashes when it removes a member that is not in its v2 store. It replays the removal at every start, so
   // the crash repeats.
   if (kind === 'membership' && !TRAITS[from].usesV2Store)
     ways.push('do not run etcdctl member remove: it can crash every 3.6 member permanently');
-  return ways.filter((way) => way !== undefined).join('\n');
+  return ways.filter((way) => way !== undefined);
 }
 
-function whileItRuns(kind: ObstacleKind, situation: Situation): string | undefined {
+function whileItRuns(kind: ObstacleKind, situation: Situation): Sentence | undefined {
   const { from, to } = situation;
   switch (kind) {
     case 'storage-version':
     case 'cluster-version': {
       const next = pathBetween(from, to)[1] ?? to;
-      return `while the cluster runs, start the downgrade, and wait until its status shows ${next}.0: ${sh`etcdctl downgrade enable ${argument(next)}`}`;
+      return step(
+        `while the cluster runs, start the downgrade, and wait until its status shows ${next}.0`,
+        sh`etcdctl downgrade enable ${argument(next)}`,
+      );
     }
     case 'downgrade':
-      return 'while the cluster runs: etcdctl downgrade cancel';
+      return step('while the cluster runs', sh`etcdctl downgrade cancel`);
     case 'v2-request':
     case 'non-utf8-entry':
       return snapshotSteps(from);

@@ -9,6 +9,7 @@ import type { AlarmMember } from '../../format/proto/rpcpb.ts';
 import { changedWhileRead } from '../../store/database.ts';
 import type { Context } from '../../context.ts';
 import type { UpgradeInput } from '../../inspect/upgrade-input.ts';
+import { hinted, hintSteps } from '../../base/text/step.ts';
 import { type MemberAccess, verifyRunning } from './running.ts';
 
 /** Codes of the findings that the caller judges for the target version. */
@@ -58,10 +59,18 @@ async function judgeStopped(
   return { findings, starts: report.starts, alarms };
 }
 
-function leftUnchecked({ code, message, hint = 'stop etcd, and check again' }: ToolError): DataVerdict {
+function leftUnchecked(error: ToolError): DataVerdict {
+  const { code, message } = error;
+  const hint = hinted(error.hint ? hintSteps(error) : 'stop etcd, and check again');
   return {
     findings: [],
-    unchecked: { code, severity: 'note', where: {}, message: `the pages were not checked: ${message}`, hint },
+    unchecked: {
+      code,
+      severity: 'note',
+      where: {},
+      message: `the pages were not checked: ${message}`,
+      ...hint,
+    },
   };
 }
 

@@ -4,6 +4,8 @@
  */
 import type { Finding } from '../../errors.ts';
 import { compareVersions, parseVersion, type Version, VERSIONS } from '../../store/versions.ts';
+import type { ShellText } from '../../base/text/shell.ts';
+import { hinted, step } from '../../base/text/step.ts';
 
 interface UpgradeRules {
   /** Minimum patch release that etcd's upgrade guide requires on every member before the upgrade. */
@@ -45,7 +47,7 @@ export function judgeOrder(
     release,
     isAgreed = true,
   }: { from: Version; to: Version; memberCount: number; release?: string | undefined; isAgreed?: boolean },
-  ask: (to: Version) => string,
+  ask: (to: Version) => ShellText,
 ): Finding[] {
   const path = pathBetween(from, to);
   const findings: Finding[] = [];
@@ -63,7 +65,7 @@ export function judgeOrder(
       severity: clash === undefined ? 'note' : 'fatal',
       where: {},
       message: clash === undefined ? way : `${way}; ${clash}`,
-      hint: ask(path[1]!),
+      ...hinted(step('', ask(path[1]!))),
     });
   }
   const next = isUpgrade ? path[1]! : undefined;

@@ -12,8 +12,8 @@ export function upgradeText(result: UpgradeCheckResult, { isVerbose }: { isVerbo
   let text = headLine(path, `${verdict} for etcd ${to}`) + labeledLine('input', describeInput(result));
   for (const [at, finding] of findings.entries()) {
     // If consecutive findings have the same hint, the hint is printed only after the last of them.
-    const hint = findings[at + 1]?.hint === finding.hint ? null : finding.hint;
-    text += findingLines({ ...finding, hint }, path, { hasCode: isVerbose });
+    const hasHint = findings[at + 1]?.hint !== finding.hint;
+    text += findingLines(finding, path, { hasCode: isVerbose, hasHint });
   }
   if (result.verdict === 'ready') text += labeledLine('covers', describeCoverage(result));
   if (isVerbose) text += labeledLine('checked', checked.join(', '));

@@ -11,6 +11,8 @@ import { currentCluster } from '../../datadir/membership.ts';
 import type { Downgrade } from '../../store/schema/state.ts';
 import { compareMinor, parseVersion, TRAITS, traitsOf, type Version } from '../../store/versions.ts';
 import type { UpgradeInput } from '../../inspect/upgrade-input.ts';
+import { hinted, step } from '../../base/text/step.ts';
+import { sh } from '../../base/text/shell.ts';
 
 interface Goal {
   to: Version;
@@ -103,7 +105,7 @@ function judgeDowngrade(input: UpgradeInput, to: Version): Finding[] {
       severity: 'lossy',
       where: {},
       message: `a downgrade to ${downgrade!.targetVersion} is still enabled: under etcd ${to} the cluster version would not rise above it`,
-      hint: 'before the upgrade or after it: etcdctl downgrade cancel',
+      ...hinted(step('before the upgrade or after it', sh`etcdctl downgrade cancel`)),
     },
   ];
 }
@@ -127,7 +129,7 @@ function judgeAlarms(alarms: readonly AlarmMember[], to: Version): Finding[] {
       severity: 'lossy',
       where: {},
       message: `alarm ${name} of member ${formatId(memberId)} is active: etcd ${to} refuses ${refused} too`,
-      hint: 'once its cause is gone: etcdctl alarm disarm',
+      ...hinted(step('once its cause is gone', sh`etcdctl alarm disarm`)),
     };
   });
 }

@@ -29,6 +29,7 @@ import { type FindingJson, findingJson } from '../../ui/report-entry.ts';
 import { adviceOn, type Situation } from './advice.ts';
 import { judgeData } from './data.ts';
 import { readUpgradeInput, type UpgradeInput } from '../../inspect/upgrade-input.ts';
+import { hinted, hintSteps, step } from '../../base/text/step.ts';
 import { judgeOlder, judgeOrder } from './order.ts';
 import type { MemberAccess } from './running.ts';
 import { judgeState } from './state.ts';
@@ -148,7 +149,7 @@ const levelObstacle = (path: string): Finding => ({
   severity: 'fatal',
   where: { file: path },
   message: 'the database is a LevelDB, which no etcd reads',
-  hint: sh`etcdkit convert ${argument(path)} --to bolt -o NEW`,
+  ...hinted(step('', sh`etcdkit convert ${argument(path)} --to bolt -o NEW`)),
 });
 
 /** Checks the files alone. */
@@ -162,7 +163,7 @@ export async function checkUpgrade(
   const known = [...opened.damage, ...(opened.level ? [levelObstacle(path)] : [])];
   const damage: Finding[] = [];
   const report = (finding: Finding): void =>
-    void damage.push({ hint: sh`etcdkit verify ${argument(path)}`, ...finding });
+    void damage.push({ ...hinted(step('', sh`etcdkit verify ${argument(path)}`)), ...finding });
   const read = await readUpgradeInput(opened, report);
   const data = await judgeData(read, access, context);
   const isSchemaRead = [...damage, ...data.findings].every(
@@ -237,13 +238,14 @@ const withoutHint = ({ code, severity, where, message }: Finding): Finding => ({
   message,
 });
 
-function unreadable({ message, where = {}, hint }: ToolError, situation: Situation): Finding {
+function unreadable(error: ToolError, situation: Situation): Finding {
+  const { message, where = {}, hint } = error;
   return {
     code: 'upgrade.start',
     severity: 'fatal',
     where,
     message: `no server can start: ${message}`,
-    hint: hint ?? adviceOn('start', situation),
+    ...hinted(hint ? hintSteps(error) : adviceOn('start', situation)),
   };
 }
 
@@ -256,8 +258,9 @@ function judgeOtherFiles(
   const obstacle = starts?.find(({ version }) => version === to)?.obstacle;
   if (obstacle === undefined || !state) return [];
   if (obstaclesAsIs(parseVersion(to)!, state).some(({ severity }) => severity === 'fatal')) return [];
-  const [message, hint] = [`etcd ${to} cannot start: ${obstacle}`, sh`etcdkit verify ${argument(path)}`];
-  return [{ code: 'upgrade.start', severity: 'fatal', where: {}, message, hint }];
+  const message = `etcd ${to} cannot start: ${obstacle}`;
+  const hint = step('', sh`etcdkit verify ${argument(path)}`);
+  return [{ code: 'upgrade.start', severity: 'fatal', where: {}, message, ...hinted(hint) }];
 }
 
 /** Returns findings for everything that the target server would reject or misread. */
@@ -270,6 +273,6 @@ function judgeFiles({ schema, member }: UpgradeInput, situation: Situation, lear
   const isMembershipWrong = obstacles.some(({ kind }) => kind === 'membership');
   return obstacles.map(({ kind, severity, message }) => {
     const cause = kind === 'learners' && isMembershipWrong ? 'membership' : kind;
-    return { code: `upgrade.${kind}`, severity, where: {}, message, hint: adviceOn(cause, situation) };
+    return { code: `upgrade.${kind}`, severity, where: {}, message, ...hinted(adviceOn(cause, situation)) };
   });
 }

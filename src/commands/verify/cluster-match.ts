@@ -30,6 +30,7 @@ import { KeyDirectory } from '../../store/mvcc/key-directory.ts';
 import { encodeRevision } from '../../store/mvcc/record.ts';
 import { verifySnapshot, type VerifySnapshotOptions } from '../../check/verify-input.ts';
 import { assertOneCluster } from '../../client/one-cluster.ts';
+import { step } from '../../base/text/step.ts';
 
 const SAMPLE_SIZE = 32;
 const LISTED_KEYS_MAX = 1000;
@@ -66,7 +67,7 @@ function assertComparable({ name, context }: OpenedInput, server: EndpointOption
       'backup.unhealthy',
       `cannot compare ${name} with ${client.endpoints.join(',')}: there is no leader`,
       {
-        hint: `to check the files alone: ${sh`etcdkit verify ${argument(name)}`}`,
+        hint: step('to check the files alone', sh`etcdkit verify ${argument(name)}`),
       },
     );
   });
@@ -299,6 +300,9 @@ function judgeMatch(
   if (sharesIds) return { isSame: true, reason, ...(equalCount === 0 && { sharesOnly: 'member ids' }) };
   if (equalCount > 0 && equalCount === sampleSize) return { isSame: true, reason, sharesOnly: 'keys' };
   throw new ToolError('backup.unhealthy', `${name} may be of another cluster: ${reason}`, {
-    hint: `if that cluster was restored or has replaced all members since, check the files alone: ${sh`etcdkit verify ${argument(name)}`}`,
+    hint: step(
+      'if that cluster was restored or has replaced all members since, check the files alone',
+      sh`etcdkit verify ${argument(name)}`,
+    ),
   });
 }

@@ -7,7 +7,7 @@ import { describeCode, type ErrorCode } from '../../errors.ts';
 import { compareMinor, formatMinor, parseVersion, VERSIONS } from '../../store/versions.ts';
 import { flagText } from '../../ui/flags.ts';
 import { findingLines, groupFindings } from '../../ui/print/findings.ts';
-import { headLine, hintStepLines, labeledLine, memberText, stepLines } from '../../ui/print/text.ts';
+import { headLine, labeledLine, memberText, nextStepLines } from '../../ui/print/text.ts';
 import type { VerifiedCluster, VerifiedInput, VerifiedLayer } from './result.ts';
 import { timeText } from './states.ts';
 import type { OriginJson } from '../../store/schema/origin.ts';
@@ -29,7 +29,7 @@ export function verifyText(input: VerifiedInput, { isVerbose }: { isVerbose: boo
     origin ? originLine(origin, { isVerbose }) : '',
     cluster && (isVerbose || !isPlainMatch(input)) ? labeledLine('cluster', describeCluster(cluster)) : '',
   ].join('');
-  const next = nextLines(input);
+  const next = input.steps.map(nextStepLines).join('');
   if (isVerbose) return head + everyFinding(input) + (isRead ? accountLines(input) : '') + next;
   if (input.findings.some(countsAsDamage))
     return head + damageLines(input, LINES_MAX - lineCount(head + next)) + next;
@@ -150,15 +150,6 @@ function damageLines({ findings, path, verdict, damageCount }: VerifiedInput, li
   return restCount > 0
     ? text + labeledLine('', `and ${plural(restCount, 'more finding')}; see ${flagText('verbose')}`)
     : text;
-}
-
-/** Returns each step as a sentence, with its command below it. */
-function nextLines({ steps }: VerifiedInput): string {
-  return steps
-    .map(({ text, commands: [command] }) =>
-      command === undefined ? hintStepLines(text) : stepLines(text, command),
-    )
-    .join('');
 }
 
 function everyFinding({ findings, layers, path }: VerifiedInput): string {

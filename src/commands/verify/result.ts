@@ -1,14 +1,13 @@
 /** The result of `verify`, and its construction from the reports of the checks. */
 import { type InputVerdict, INPUT_VERDICTS } from '../../check/outcome.ts';
 import { type OriginJson, originJson } from '../../store/schema/origin.ts';
-import type { ShellText } from '../../base/text/shell.ts';
-import { type Advice, adviceParts } from '../../check/advice.ts';
+import { adviceSteps } from '../../check/advice.ts';
 import type { KubeNeeds } from '../../check/kube-needs.ts';
 import type { Layer, VerifyReport } from '../../check/report.ts';
 import { describeVerifyVerdict, listVerifyWarnings } from '../../check/verdict-text.ts';
 import type { InputKind } from '../../datadir/paths.ts';
-import { splitCommand } from '../../ui/print/text.ts';
 import { type FindingJson, findingJson } from '../../ui/report-entry.ts';
+import type { Step } from '../../base/text/step.ts';
 import type { CheckedBackup } from './backup-summary.ts';
 import type { VerifiedFleet } from './series-row.ts';
 
@@ -89,7 +88,7 @@ export interface VerifiedInput {
   /** The comparison with a running cluster. */
   cluster: VerifiedCluster | null;
   /** The advice. */
-  steps: VerifiedStep[];
+  steps: Step[];
   /** The commands in the advice. */
   next: string[];
 }
@@ -204,19 +203,11 @@ export interface VerifiedCluster {
   behindCount: number;
 }
 
-/** One sentence of advice. */
-export interface VerifiedStep {
-  /** The words. */
-  text: string;
-  /** The command that follows them, if there is one. */
-  commands: ShellText[];
-}
-
 /** Returns the result for one input. */
 export function toVerifiedInput(report: VerifyReport, backup: CheckedBackup): VerifiedInput {
   const { origin, cluster } = report;
   const { state, modifiedMs, sizeBytes = null } = backup;
-  const steps = listSteps(report.next);
+  const steps = adviceSteps(report.next);
   return {
     path: report.path,
     verdict: state === 'unchecked' ? INPUT_VERDICTS[report.verdict] : state,
@@ -261,7 +252,7 @@ export function toVerifiedInput(report: VerifyReport, backup: CheckedBackup): Ve
         }
       : null,
     steps,
-    next: steps.flatMap(({ text, commands }) => commands[0] ?? splitCommand(text.trimStart()).command ?? []),
+    next: steps.flatMap(({ commands }) => commands),
   };
 }
 
@@ -306,17 +297,4 @@ function listFacts({ facts, findings }: VerifyReport): VerifiedFacts {
     walEnd: facts.logEnd ?? null,
     snapCount: facts.raftSnapshots ?? null,
   };
-}
-
-/** Pairs each command with the words before it. Words without a command become one step for each line. */
-function listSteps(advice: Advice): VerifiedStep[] {
-  const parts = adviceParts(advice);
-  return parts.flatMap((part, at): VerifiedStep[] => {
-    if (typeof part !== 'string') return [];
-    const following = parts[at + 1];
-    if (typeof following !== 'object') return part.split('\n').map((text) => ({ text, commands: [] }));
-    return [
-      { text: part.replace(/^; |: $/g, '').replace(' && ', 'then run'), commands: [following.command] },
-    ];
-  });
 }

@@ -2,6 +2,7 @@
 import { STDIN } from '../../base/fs/chunks.ts';
 import { argument, sh, type ShellText } from '../../base/text/shell.ts';
 import { UnsupportedError } from '../../errors.ts';
+import { step } from '../../base/text/step.ts';
 
 interface Program {
   name: string;
@@ -57,12 +58,12 @@ export function foreignCompression(path: string, file: string, program: string):
   if (isEncoding) {
     return new UnsupportedError('bundle.compression', `${file} is encoded with ${program}`, {
       where: { file },
-      hint: `decode it first: ${sh`${argument(program)} -d${from} > NEW`}`,
+      hint: step('decode it first', sh`${argument(program)} -d${from} > NEW`),
     });
   }
   const hint = decrypt
-    ? `decrypt it first: ${sh`${decrypt}${from} > NEW`}`
-    : `unpack it first: ${sh`${argument(program)} -d${path === STDIN ? '' : sh`k`}${from}`}`;
+    ? step('decrypt it first', sh`${decrypt}${from} > NEW`)
+    : step('unpack it first', sh`${argument(program)} -d${path === STDIN ? '' : sh`k`}${from}`);
   return new UnsupportedError(
     'bundle.compression',
     `${file} is ${decrypt ? 'encrypted' : 'compressed'} with ${program}`,

@@ -1,5 +1,6 @@
 /** The content of one part of a stream. It can be read once; unread bytes are skipped. */
 import { CorruptError } from '../../errors.ts';
+import { hintSteps } from '../../base/text/step.ts';
 import type { Archive } from './archive.ts';
 import type { ChunkReader } from './chunk-reader.ts';
 import type { Part } from './part.ts';
@@ -65,7 +66,7 @@ export class PartContent implements Part {
       {
         where: { ...error.where, part: this.name },
         cause: error,
-        ...(error.hint ? { hint: error.hint } : {}),
+        hint: hintSteps(error),
       },
     );
   }

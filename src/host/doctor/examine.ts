@@ -19,6 +19,7 @@ import type { Context } from '../../context.ts';
 import { parseUrls } from '../../format/urls.ts';
 import { flagText } from '../../ui/flags.ts';
 import { type ExamineOptions, readHostOptions } from '../options.ts';
+import { hintSteps } from '../../base/text/step.ts';
 
 const FACTS_BYTES_MAX = 4 << 20;
 /** The longest delay of a timer. */
@@ -83,7 +84,7 @@ function findMembersOrAdvise(options: HostOptions): Host[] {
     const isAbsent =
       error instanceof ToolError && error.code === 'host.none' && options.installation === undefined;
     if (!isAbsent || !isBareHost(openRoot(options.root))) throw error;
-    throw new ToolError(error.code, error.message, { hint: `${error.hint}\n${NEW_NODE_HINT}` });
+    throw new ToolError(error.code, error.message, { hint: [...hintSteps(error), ...NEW_NODE_HINT] });
   }
 }
 

@@ -1,5 +1,5 @@
 /** The parts of a diagnosis. */
-import type { ShellText } from '../../base/text/shell.ts';
+import type { Step } from '../../base/text/step.ts';
 import type { CauseId } from './causes.ts';
 
 /** A cause or a warning. */
@@ -24,20 +24,12 @@ export interface MemberRow {
   hash: number | undefined;
 }
 
-export interface RemedyStep {
-  text: string;
-  /** Shell commands, each of which needs the success of the one before. Without any, the step is done by hand. */
-  commands: ShellText[];
-}
-
-export const remedy = (text: string, ...commands: ShellText[]): RemedyStep => ({ text, commands });
-
 export interface DoctorReport {
   /** `HEALTHY` needs a read through the quorum. `UNDECIDED` means that there was none, and no check shows why. */
   verdict: 'HEALTHY' | 'CAUSE FOUND' | 'UNDECIDED';
   cause: Cause | undefined;
   warnings: Cause[];
-  steps: RemedyStep[];
+  steps: Step[];
   members: MemberRow[];
   /** Number of members in the cluster, or 0 if it is unknown. */
   memberCount: number;

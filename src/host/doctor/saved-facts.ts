@@ -2,6 +2,8 @@
 import { posix } from 'node:path';
 import { UsageError } from '../../errors.ts';
 import { assertReadableVersion, parseStored, readMarker } from '../../format/stored-version.ts';
+import { step } from '../../base/text/step.ts';
+import { sh } from '../../base/text/shell.ts';
 import { type DoctorFacts, FACTS } from './facts.ts';
 
 const VERSION = 3;
@@ -32,7 +34,7 @@ export function parseFacts(json: string, file: string): DoctorFacts {
   const isObject = typeof report === 'object' && report !== null && !Array.isArray(report);
   const reason = isObject ? `${field} is missing or invalid` : 'it is not a JSON object';
   throw new UsageError('usage', `cannot replay ${file}: ${reason}`, {
-    hint: 'on the host of the member, save the output of: etcdkit doctor --json',
+    hint: step('on the host of the member, save the output of', sh`etcdkit doctor --json`),
   });
 }
 

@@ -11,9 +11,9 @@ import type { PlannedStep } from './decide.ts';
 import type { DoctorFacts, LocalFix } from './facts.ts';
 import { adviceForNeed, describeGivingUp, type GatedAction } from './gate.ts';
 import { type ClusterModel, hasNeverStarted, isReplaced, nameOfMember, statusesOf } from './model.ts';
-import { remedy, type RemedyStep } from './report.ts';
 import { adviseOnDisk, adviseOnQuota, findFullest, findGains, isNearQuota } from './space.ts';
 import { isRancher, selectorOf } from '../host.ts';
+import { step, type Step } from '../../base/text/step.ts';
 
 /** The kubelet reads its manifests every 20 s. */
 const MANIFEST_SCAN_SECONDS = 25;
@@ -63,36 +63,36 @@ function voterUrlsOf({ facts, entry, serving }: ClusterModel): string[] {
 const voterCommand = (model: ClusterModel): ShellText =>
   ctlCommand(model.facts, model.entry?.isLearner ? voterUrlsOf(model) : []);
 
-function stopSteps({ facts }: ClusterModel): RemedyStep[] {
+function stopSteps({ facts }: ClusterModel): Step[] {
   const { control, dataDir } = facts.host;
-  if (!control) return [remedy('Stop etcd through the program that started it.')];
+  if (!control) return [step('Stop etcd through the program that started it.')];
   const commands = stopCommands(control);
   const database = memberDatabasePath(join(dataDir, MEMBER_DIRECTORY));
   if (control.kind === 'pod' && facts.isRunning) {
     const text = 'Stop etcd. If the kubelet does not end it, as after a reboot, run etcdkit member stop';
-    return [remedy(text, ...commands, sh`flock -w 120 ${argument(database)} true`)];
+    return [step(text, ...commands, sh`flock -w 120 ${argument(database)} true`)];
   }
   const text = facts.isRunning ? 'Stop etcd' : 'Stop etcd, so that it does not start by itself';
-  return commands.length > 0 ? [remedy(text, ...commands)] : [];
+  return commands.length > 0 ? [step(text, ...commands)] : [];
 }
 
-function startSteps({ facts, latest, absent }: ClusterModel): RemedyStep[] {
+function startSteps({ facts, latest, absent }: ClusterModel): Step[] {
   const { control, stop } = facts.host;
   const undo = sh`etcdkit ${[sh`member start`, hostFlags(facts)]}`;
   const start = control
-    ? remedy('Start etcd', ...(stop ? [undo] : startCommands(control, facts.host)))
-    : remedy('Start etcd as it was started before.');
+    ? step('Start etcd', ...(stop ? [undo] : startCommands(control, facts.host)))
+    : step('Start etcd as it was started before.');
   if (latest) return [start];
-  const others = remedy(`Then run etcdkit doctor on the hosts of ${joinWithAnd(absent.map(nameOfMember))}.`);
-  return [remedy(START_CAUTION), start, ...(absent.length > 0 ? [others] : [])];
+  const others = step(`Then run etcdkit doctor on the hosts of ${joinWithAnd(absent.map(nameOfMember))}.`);
+  return [step(START_CAUTION), start, ...(absent.length > 0 ? [others] : [])];
 }
 
-function installSteps(model: ClusterModel): RemedyStep[] {
+function installSteps(model: ClusterModel): Step[] {
   const { facts } = model;
   const { install, purpose, path = '', hasRunSince } = facts.host.stop ?? {};
   const mayBeGivenUp = purpose === 'install' && (facts.isRunning || hasRunSince);
-  const alternative = mayBeGivenUp ? [remedy(describeGivingUp(path))] : [];
-  if (!install) return [remedy(adviceFor('restore-unfinished', model)), ...alternative];
+  const alternative = mayBeGivenUp ? [step(describeGivingUp(path))] : [];
+  if (!install) return [step(adviceFor('restore-unfinished', model)), ...alternative];
   const flags = [
     ...hostFlags(facts),
     ...install.gone.map((name) => option('gone', name)),
@@ -101,13 +101,13 @@ function installSteps(model: ClusterModel): RemedyStep[] {
     ...(install.acceptsLoss ? [option('accept-loss')] : []),
   ];
   return [
-    remedy('Finish the restore', sh`etcdkit member install ${[argument(install.path), flags]}`),
+    step('Finish the restore', sh`etcdkit member install ${[argument(install.path), flags]}`),
     ...alternative,
   ];
 }
 
 /** The members of Compose share this host, and have the names of their services in their URLs. */
-function stopOldSteps({ facts, outsiders }: ClusterModel): RemedyStep[] {
+function stopOldSteps({ facts, outsiders }: ClusterModel): Step[] {
   const commands = outsiders
     .filter((peer) => isReplaced(facts, peer))
     .map(({ url }) => URL.parse(url)?.hostname ?? url)
@@ -117,27 +117,27 @@ function stopOldSteps({ facts, outsiders }: ClusterModel): RemedyStep[] {
         : overSsh(host, sh`etcdkit member stop`),
     );
   return [
-    remedy('Stop the old cluster for good. Its data keeps any writes that it has taken since', ...commands),
+    step('Stop the old cluster for good. Its data keeps any writes that it has taken since', ...commands),
   ];
 }
 
-function replaceSteps({ facts, entry }: ClusterModel): RemedyStep[] {
+function replaceSteps({ facts, entry }: ClusterModel): Step[] {
   const isStandby = entry?.isLearner && entry.hasStarted && !facts.isOnlyEndpoint;
   const flags = [...clusterFlags(facts), ...(isStandby ? [option('standby')] : [])];
   const text = 'Replace this member with a copy from the others. Its old data is kept';
-  return [remedy(text, sh`etcdkit ${[sh`member replace`, flags]}`)];
+  return [step(text, sh`etcdkit ${[sh`member replace`, flags]}`)];
 }
 
-function rescueSteps(model: ClusterModel): RemedyStep[] {
+function rescueSteps(model: ClusterModel): Step[] {
   const { host, store, time, unobserved } = model.facts;
   const recover = recoverCommand(host.dataDir, store.wal === 'absent' ? undefined : host.walDir);
   const backups = host.backupDir === undefined ? [] : [argument(host.backupDir)];
   return [
-    remedy(
+    step(
       'Damage can hide other members. If this member has peers, name one with --peer instead of going on.',
     ),
     ...(unobserved === undefined ? stopSteps(model) : []),
-    remedy(
+    step(
       `Save what is left. Add any ${backups.length > 0 ? 'other ' : ''}backups to the command. Its output has the next steps`,
       sh`${[recover, backups]} -o ${argument(`rescued-${time}.db`)}`,
     ),
@@ -145,47 +145,47 @@ function rescueSteps(model: ClusterModel): RemedyStep[] {
 }
 
 /** Returns the steps for the only member that has ever started. Without a quorum, it cannot remove the others. */
-function rebuildSteps(model: ClusterModel): RemedyStep[] {
+function rebuildSteps(model: ClusterModel): Step[] {
   const { facts, entry, absent } = model;
   const { host, time } = facts;
   const [folder, flags] = [`restored-${time}`, hostFlags(facts)];
   const walDir = host.walDir === undefined ? '' : option('source-wal-dir', host.walDir);
   const restore = sh`etcdkit restore ${[argument(host.dataDir), walDir, sh`--keep-tail`, option('all-members', folder), flags]}`;
-  const choice = remedy(
+  const choice = step(
     `If etcd is meant to run at ${joinWithAnd(absent.map(nameOfMember))}, start it there with initial-cluster-state existing, and with all members in initial-cluster. That brings the quorum back, so skip the rest.`,
   );
   const text = 'If no etcd has ever run there, restore this member alone, with all its writes';
   if (!host.control || isRancher(host))
-    return [choice, ...stopSteps(model), remedy(`${text}. The output has the next steps`, restore)];
+    return [choice, ...stopSteps(model), step(`${text}. The output has the next steps`, restore)];
   const install = sh`etcdkit member install ${[argument(join(folder, `${entry?.name}.etcd`)), flags]}`;
-  return [choice, remedy(text, sh`etcdkit ${[sh`member stop`, flags]}`, restore, install)];
+  return [choice, step(text, sh`etcdkit ${[sh`member stop`, flags]}`, restore, install)];
 }
 
-function updateUrlSteps({ facts, entry, serving }: ClusterModel): RemedyStep[] {
+function updateUrlSteps({ facts, entry, serving }: ClusterModel): Step[] {
   const others = serving.map(({ status }) => status.clientUrl);
   const urls = option('peer-urls', facts.settings.peerUrls.join());
   const update = sh`${ctlCommand(facts, others)} member update ${argument(entry?.id ?? '')} ${urls}`;
-  return [remedy('Unless this host is a copy whose original will return, register its new URL', update)];
+  return [step('Unless this host is a copy whose original will return, register its new URL', update)];
 }
 
-function shrinkSteps(model: ClusterModel): RemedyStep[] {
+function shrinkSteps(model: ClusterModel): Step[] {
   const disarm = sh`${voterCommand(model)} alarm disarm`;
   const statuses = statusesOf(model);
   const areAllKnown = statuses.length === model.members.length;
   const gains = findGains(model.facts, findFullest(model)!.sizeBytes);
   if (areAllKnown && !(isNearQuota(model) && gains.defrag))
-    return [remedy('All members are below their quotas again. Clear the alarm', disarm)];
+    return [step('All members are below their quotas again. Clear the alarm', disarm)];
   const revision = Math.max(...statuses.map((status) => status.revision));
   const isCompacted = statuses.some(({ compactRevision }) => compactRevision >= revision);
   const compact = sh`${voterCommand(model)} --command-timeout 10m compaction --physical ${revision}`;
   const defrag = sh`${ctlCommand(model.facts, voterUrlsOf(model))} --command-timeout 10m defrag`;
   const pause = 'and clear the alarm. Each member pauses meanwhile';
   return gains.compact && !isCompacted
-    ? [remedy(`Drop the history of the keys, shrink the databases, ${pause}`, compact, defrag, disarm)]
-    : [remedy(`Shrink the databases, ${pause}`, defrag, disarm)];
+    ? [step(`Drop the history of the keys, shrink the databases, ${pause}`, compact, defrag, disarm)]
+    : [step(`Shrink the databases, ${pause}`, defrag, disarm)];
 }
 
-const ACTIONS: Record<GatedAction | 'check-again', (model: ClusterModel) => RemedyStep[]> = {
+const ACTIONS: Record<GatedAction | 'check-again', (model: ClusterModel) => Step[]> = {
   start: startSteps,
   stop: stopSteps,
   'stop-old': stopOldSteps,
@@ -196,18 +196,12 @@ const ACTIONS: Record<GatedAction | 'check-again', (model: ClusterModel) => Reme
   'update-url': updateUrlSteps,
   shrink: shrinkSteps,
   disarm: (model) => [
-    remedy('No voter has another hash now. Clear the alarm', sh`${voterCommand(model)} alarm disarm`),
+    step('No voter has another hash now. Clear the alarm', sh`${voterCommand(model)} alarm disarm`),
   ],
-  'check-again': ({ facts }) => [remedy('Check again', sh`etcdkit ${[sh`doctor`, clusterFlags(facts)]}`)],
+  'check-again': ({ facts }) => [step('Check again', sh`etcdkit ${[sh`doctor`, clusterFlags(facts)]}`)],
 };
 
-function chownStep({
-  uid,
-  gid,
-  trees,
-  directories,
-  files,
-}: Extract<LocalFix, { kind: 'chown' }>): RemedyStep {
+function chownStep({ uid, gid, trees, directories, files }: Extract<LocalFix, { kind: 'chown' }>): Step {
   const changes = [
     [files, sh`chgrp ${gid}`, sh`chmod g+r`],
     [directories, sh`chown ${uid}:${gid}`, sh`chmod u+rwx`],
@@ -216,18 +210,18 @@ function chownStep({
   const commands = changes.flatMap(([paths, ...programs]) =>
     paths.length > 0 ? programs.map((program) => sh`${program} ${paths.map(argument)}`) : [],
   );
-  return remedy('Give the files to that user', ...commands);
+  return step('Give the files to that user', ...commands);
 }
 
 /** etcd reads its certificates at each connection. The other parts of the control plane need a restart. */
-function renewSteps({ manifests, certDir }: Extract<LocalFix, { kind: 'renew' }>): RemedyStep[] {
+function renewSteps({ manifests, certDir }: Extract<LocalFix, { kind: 'renew' }>): Step[] {
   const renew = sh`kubeadm certs renew ${[sh`all`, certDir === undefined ? '' : option('cert-dir', certDir)]}`;
   const [first] = manifests;
-  if (first === undefined) return [remedy('Renew all certificates of kubeadm', renew)];
+  if (first === undefined) return [step('Renew all certificates of kubeadm', renew)];
   const directory = argument(dirname(first));
   const parking = argument(join(first, '../../restarting'));
   return [
-    remedy(
+    step(
       'Renew all certificates of kubeadm, and restart the control plane',
       renew,
       sh`mkdir -p ${parking}`,
@@ -235,19 +229,19 @@ function renewSteps({ manifests, certDir }: Extract<LocalFix, { kind: 'renew' }>
       sh`sleep ${MANIFEST_SCAN_SECONDS}`,
       sh`mv ${parking}/*.yaml ${directory}`,
     ),
-    remedy(
+    step(
       'Replace any copy of /etc/kubernetes/admin.conf, such as ~/.kube/config. Check the other nodes too.',
     ),
   ];
 }
 
-function fixSteps(fix: LocalFix, { host, time }: DoctorFacts): RemedyStep[] {
+function fixSteps(fix: LocalFix, { host, time }: DoctorFacts): Step[] {
   switch (fix.kind) {
     case 'chown':
       return [chownStep(fix)];
     case 'move':
       return [
-        remedy(
+        step(
           'Move the others away',
           ...fix.moves.map(({ from, to }) => sh`mv ${argument(from)} ${argument(to)}`),
         ),
@@ -257,12 +251,12 @@ function fixSteps(fix: LocalFix, { host, time }: DoctorFacts): RemedyStep[] {
     case 'save': {
       const copy = argument(`backup-${time}.db`);
       return [
-        remedy(
+        step(
           'Stop the clients, and then copy the open database',
           sh`cp ${argument(fix.path)} ${copy}`,
           sh`etcdkit verify ${copy}`,
         ),
-        remedy(
+        step(
           'Then stop etcd, and put its data in place. If most members lack it, restore that copy with --skip-hash-check.',
         ),
       ];
@@ -274,7 +268,7 @@ function fixSteps(fix: LocalFix, { host, time }: DoctorFacts): RemedyStep[] {
         walDir,
         option('target-version', fix.version),
       ] as const;
-      return [remedy('Correct the list', sh`etcdkit migrate ${flags} --fix-cluster-version`)];
+      return [step('Correct the list', sh`etcdkit migrate ${flags} --fix-cluster-version`)];
     }
   }
 }
@@ -316,19 +310,17 @@ function withStoppedService(model: ClusterModel): ClusterModel {
   return { ...model, facts: { ...model.facts, host: stopped } };
 }
 
-function describeStep(planned: PlannedStep, model: ClusterModel): RemedyStep[] {
+function describeStep(planned: PlannedStep, model: ClusterModel): Step[] {
   if (planned.do === 'fix') return fixSteps(planned.fix, model.facts);
-  if (planned.do === 'advise') return [remedy(adviceFor(planned.id, model))];
+  if (planned.do === 'advise') return [step(adviceFor(planned.id, model))];
   if (planned.do === 'refuse')
     return [
-      remedy(
-        `${REFUSED[planned.action]}: ${planned.reason}. ${adviceForNeed(planned.need, model.facts.host)}`,
-      ),
+      step(`${REFUSED[planned.action]}: ${planned.reason}. ${adviceForNeed(planned.need, model.facts.host)}`),
     ];
   return ACTIONS[planned.do](model);
 }
 
-export function describeSteps(plan: readonly PlannedStep[], model: ClusterModel): RemedyStep[] {
+export function describeSteps(plan: readonly PlannedStep[], model: ClusterModel): Step[] {
   const stopAt = plan.findIndex((planned) => planned.do === 'stop');
   return plan.flatMap((planned, at) =>
     describeStep(planned, stopAt >= 0 && at > stopAt ? withStoppedService(model) : model),

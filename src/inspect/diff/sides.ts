@@ -8,6 +8,7 @@ import { readState, type State, type StateOptions } from '../../replay/state.ts'
 import { assertHeldRevision } from '../../store/mvcc/held-revision.ts';
 import { KeyDirectory } from '../../store/mvcc/key-directory.ts';
 import { chooseRegistryPrefix, type KeySelectionOptions, selectKeys } from '../keys/selection.ts';
+import { hintSteps } from '../../base/text/step.ts';
 import { type MatchedKey, type KeyPairs, pairRevisions, pairStates, type DiffReading } from './pairs.ts';
 import { parseSide } from './side-name.ts';
 
@@ -73,11 +74,10 @@ async function readPlace<T>(place: Place, context: Context, read: (state: State)
     const isOfRevision = error instanceof ToolError && REVISION_CODES.includes(error.code);
     if (!isOfRevision || error.where) throw error;
     // Add the path of the affected file.
-    const { hint } = error;
     throw new ToolError(error.code, error.message, {
       where: { file: place.path },
       cause: error,
-      ...(hint && { hint }),
+      hint: hintSteps(error),
     });
   }
 }

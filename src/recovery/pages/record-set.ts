@@ -7,6 +7,7 @@ import { compareBytes } from '../../base/bytes/order.ts';
 import { recoverCommand } from '../../check/advice.ts';
 import { RefusedError } from '../../errors.ts';
 import { includesRevision, type RevisionRange, subtractRanges } from '../../replay/ranges.ts';
+import { step } from '../../base/text/step.ts';
 import { type FoundRecord, type MainAndSub, readRecord } from './found-record.ts';
 import type { ScanFilter } from './page-scan.ts';
 import { RecordList } from './record-list.ts';
@@ -184,7 +185,7 @@ export class DifferentHistories extends RefusedError {
   constructor(a: string, b: string, message = `${a} and ${b} hold different histories`) {
     const inputs = toDataDir(a) === toDataDir(b) ? [a, b] : [a, b].map(toDataDir);
     super('agreement.cluster', message, {
-      hint: `recover each with its own files:${inputs.map((path) => `\n  ${recoverCommand(path, undefined)}`).join('')}`,
+      hint: step('recover each with its own files', ...inputs.map((path) => recoverCommand(path, undefined))),
     });
     this.paths = [a, b];
   }

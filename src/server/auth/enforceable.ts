@@ -2,6 +2,7 @@
 import { argument, sh } from '../../base/text/shell.ts';
 import { RefusedError } from '../../errors.ts';
 import type { Users } from '../../store/apply/users.ts';
+import { step } from '../../base/text/step.ts';
 
 /** Throws `server.auth` if authentication is enabled and a user or role is unreadable. */
 export function assertEnforceable(users: Users, path: string): void {
@@ -14,7 +15,7 @@ export function assertEnforceable(users: Users, path: string): void {
         'server.auth',
         `authentication is enabled in ${path}, but ${what} ` +
           `${JSON.stringify(name)} cannot be read, so it cannot be enforced`,
-        { cause, hint: `list the damage with ${sh`etcdkit verify ${argument(path)}`}` },
+        { cause, hint: step('to list the damage', sh`etcdkit verify ${argument(path)}`) },
       );
     }
   };

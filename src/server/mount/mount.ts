@@ -36,6 +36,8 @@ import type { Stats } from '../monitor/stats.ts';
 import type { ServerTarget } from '../target.ts';
 import { storageVersionOf } from '../versions.ts';
 import { lockedByEtcd } from '../../base/fs/lock.ts';
+import { step } from '../../base/text/step.ts';
+import { sh } from '../../base/text/shell.ts';
 import { MountBackend } from './mount-backend.ts';
 import { MountCore } from './mount-core.ts';
 
@@ -118,7 +120,7 @@ function assertStopped(input: OpenedInput): void {
   if (!input.isLocked()) return;
   throw lockedByEtcd(
     input.files.database,
-    'save a backup, and serve that: etcdkit snapshot save --endpoints URL -o FILE',
+    step('save a backup, and serve that', sh`etcdkit snapshot save --endpoints URL -o FILE`),
   );
 }
 

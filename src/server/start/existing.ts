@@ -19,6 +19,7 @@ import { MvccStore } from '../../store/mvcc/store.ts';
 import { compareVersions, NEWEST_VERSION, parseVersion, TRAITS, type Version } from '../../store/versions.ts';
 import { assertEnforceable } from '../auth/enforceable.ts';
 import { type OwnBatch, RaftLog } from '../raft-log/raft-log.ts';
+import { step } from '../../base/text/step.ts';
 import { changesToOneMember, sayWhatIsDropped } from './forced.ts';
 import { repairLog } from './log-repair.ts';
 import type { OpenMemberOptions, StartedMember } from './member-options.ts';
@@ -62,7 +63,10 @@ function chooseVersions({ schema, wal }: MemberFiles, emulate: Version | undefin
     'server.config',
     `the directory is of etcd ${own}: etcd ${emulate} could not start on it, so it is not emulated there`,
     {
-      hint: `leave --emulate out, or migrate a copy first: ${sh`etcdkit migrate --target-version ${argument(emulate)}`}`,
+      hint: step(
+        'leave --emulate out, or migrate a copy first',
+        sh`etcdkit migrate --target-version ${argument(emulate)}`,
+      ),
     },
   );
 }

@@ -10,7 +10,7 @@ import { isSegmentLocked, type Lock, lockedByEtcd, lockExclusive } from '../../b
 import { removeTree } from '../../base/fs/staging.ts';
 import { isTemporaryName } from '../../base/fs/temporary-name.ts';
 import { argument, sh } from '../../base/text/shell.ts';
-import { adviceText } from '../../check/advice.ts';
+import { adviceSteps } from '../../check/advice.ts';
 import { assertAgreement } from '../../check/agreement.ts';
 import { verify } from '../../check/verify.ts';
 import { CorruptError, RefusedError } from '../../errors.ts';
@@ -26,6 +26,7 @@ import { openStoredRows } from '../../store/backend/stored-rows.ts';
 import { decodeSchema } from '../../store/schema/state.ts';
 import { BoltBackend } from '../backend/bolt.ts';
 import type { ServerLog } from '../log.ts';
+import { step } from '../../base/text/step.ts';
 import { startNewMember } from './bootstrap.ts';
 import { assertUsable, startExistingMember } from './existing.ts';
 import { assertOneVoter, committedMembers } from './forced.ts';
@@ -209,7 +210,10 @@ function engineFor(database: string, wanted: EngineName | undefined): EngineName
   if (!present || !wanted || present === wanted) return present ?? wanted ?? 'bolt';
   throw new RefusedError('server.config', `${database} uses the engine ${present}, not ${wanted}`, {
     where: { file: database },
-    hint: `omit --backend, or convert the directory: ${sh`etcdkit convert DATA-DIR --to ${argument(wanted)} -o NEW-DIR`}`,
+    hint: step(
+      'omit --backend, or convert the directory',
+      sh`etcdkit convert DATA-DIR --to ${argument(wanted)} -o NEW-DIR`,
+    ),
   });
 }
 
@@ -275,7 +279,7 @@ function takeReceived(
   if (engineAt(paths.database) === 'level')
     throw new RefusedError('log.start', `${name} cannot replace a LevelDB directory`, {
       where: { file: paths.snapDir },
-      hint: 'convert the directory to bolt first: etcdkit convert DATA-DIR --to bolt -o NEW-DIR',
+      hint: step('convert the directory to bolt first', sh`etcdkit convert DATA-DIR --to bolt -o NEW-DIR`),
     });
   invalidateAfter(disk, paths.database, () => disk.rename(join(paths.snapDir, name), paths.database));
   disk.syncDirectory(paths.snapDir);
@@ -323,7 +327,10 @@ async function toldByVerify(
   const more = report.damageCount > 1 ? ` (the first of ${report.damageCount} findings)` : '';
   return new CorruptError(first!.code, `${dataDir} is damaged: ${first!.message}${more}`, {
     where: first!.where,
-    hint: `list all findings with ${sh`etcdkit verify ${argument(dataDir)}`}; ${adviceText(report.next)}`,
+    hint: [
+      step('to list all findings', sh`etcdkit verify ${argument(dataDir)}`),
+      ...adviceSteps(report.next),
+    ],
     cause: error,
   });
 }

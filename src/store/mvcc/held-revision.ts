@@ -1,6 +1,7 @@
 /** Checks that a file can be read at a requested revision. */
 import { argument, sh, type ShellText } from '../../base/text/shell.ts';
 import { ToolError } from '../../errors.ts';
+import { step } from '../../base/text/step.ts';
 
 interface HeldRevisions {
   current: number;
@@ -28,7 +29,13 @@ export function assertHeldRevision(
       `revision ${revision} was compacted: the oldest available is ${compactRevision}`,
       {
         upstream: 'mvcc: required revision has been compacted',
-        hint: `${flag} ${compactRevision} or higher\nto rebuild it, add a WAL or an older backup to this command: ${sh`etcdkit recover ${argument(input)}${inputFlags} --until ${revision} -o earlier.db`}`,
+        hint: [
+          `${flag} ${compactRevision} or higher`,
+          step(
+            'to rebuild it, add a WAL or an older backup to this command',
+            sh`etcdkit recover ${argument(input)}${inputFlags} --until ${revision} -o earlier.db`,
+          ),
+        ],
       },
     );
   }

@@ -5,6 +5,7 @@ import { countsAsDamage } from '../../check/outcome.ts';
 import { affectedBy, describeWhere, type ErrorCode, type FindingSink } from '../../errors.ts';
 import type { ExitStatus } from '../exit.ts';
 import { writeError } from '../output.ts';
+import { step } from '../../base/text/step.ts';
 import { hintLines, wrapped } from './text.ts';
 
 /** Maximum number of notes printed for one code. Other findings are printed once. The rest are counted. */
@@ -53,12 +54,10 @@ export class DamageReport {
   finish(paths: string | readonly string[], check: ShellText = sh`verify`): ExitStatus {
     for (const [code, count] of this.#hiddenCounts) writeError(`and ${withCommas(count)} more of ${code}\n`);
     if (this.#damageCount === 0) return 'good';
-    const command =
-      check === '' || !this.#hasDamagedFile
-        ? ''
-        : `; to see all damage: ${sh`etcdkit ${check} ${[paths].flat().map(this.#nameInput).map(argument)}`}`;
-    const doubt = this.#hasChangedByte ? ', and it may be wrong' : '';
-    writeError(hintLines(`only the readable data was shown${doubt}${command}`));
+    const shown = `only the readable data was shown${this.#hasChangedByte ? ', and it may be wrong' : ''}`;
+    const command = sh`etcdkit ${check} ${[paths].flat().map(this.#nameInput).map(argument)}`;
+    const canCheck = check !== '' && this.#hasDamagedFile;
+    writeError(hintLines(canCheck ? step(`${shown}; to see all damage`, command) : shown));
     return 'damage';
   }
 }

@@ -3,6 +3,7 @@ import { basename, relative } from 'node:path';
 import { plural } from '../../base/text/humanize.ts';
 import { describeCode, describeWhere, type ErrorCode } from '../../errors.ts';
 import type { FindingJson } from '../report-entry.ts';
+import { hintSteps } from '../../base/text/step.ts';
 import { hintLines, labeledLine } from './text.ts';
 
 const SHOWN_PAGES = 3;
@@ -23,13 +24,17 @@ function placedMessage({ message, where }: FindingJson, path: string): string {
 }
 
 /** Formats one finding with its location and hint. */
-export function findingLines(finding: FindingJson, path: string, { hasCode = true } = {}): string {
-  const { severity, code, hint } = finding;
+export function findingLines(
+  finding: FindingJson,
+  path: string,
+  { hasCode = true, hasHint = true } = {},
+): string {
+  const { severity, code } = finding;
   const line = labeledLine(
     severity.toUpperCase(),
     `${hasCode ? `${code}: ` : ''}${placedMessage(finding, path)}`,
   );
-  return line + hintLines(hint ?? undefined, HINT_INDENT);
+  return hasHint ? line + hintLines(hintSteps(finding), HINT_INDENT) : line;
 }
 
 /** Returns one sentence for each code, in the order of the first findings. */

@@ -4,7 +4,7 @@
  */
 import { escapeControls } from '../../base/text/go-text.ts';
 import { sh, type ShellText } from '../../base/text/shell.ts';
-import type { HintStep } from '../../errors.ts';
+import { type Hint, listSteps, type Sentence, step, type Step, toSteps } from '../../base/text/step.ts';
 
 const WIDTH_MAX = 100;
 /** On a narrower terminal, the labels of a report would leave no room for its text. */
@@ -12,13 +12,6 @@ const WIDTH_MIN = 40;
 const LABEL_WIDTH = 13;
 /** A word with the spaces before it. Quoted text is data, and counts as one word. */
 const WORD = / *(?:"(?:\\.|[^"\\]){0,80}"|[^ ])+/g;
-/** A piece of a quoted word, or a space. Data in a sentence can look like a command, so other shell syntax does not count. */
-const QUOTED = /[\w@%+=:./ -]|,(?! )|'[^']*'|\\'|"\$\(printf %b (?:'[^']*'|\\')+\)"/.source;
-/** A message ends with a command by naming it after a colon, or consists of one. */
-const FINAL_COMMAND = new RegExp(
-  `^(?:(.*?):? ??(?<=: ))??((?:etcdkit|etcdctl|kubectl) (?:${QUOTED})*(?:> /dev/null)?)$`,
-  's',
-);
 
 let width = WIDTH_MAX;
 
@@ -51,27 +44,29 @@ export function headLine(path: string, verdict: string): string {
     : wrapped('', `${path}: ${verdict}`, 2);
 }
 
-/** Splits a message into its words and the command that it ends with. */
-export function splitCommand(message: string): { words: string; command: string | undefined } {
-  const [, words = '', command] = FINAL_COMMAND.exec(message) ?? [];
-  return command === undefined ? { words: message, command } : { words, command };
-}
+const commandLines = (commands: readonly string[], indent: number): string =>
+  commands.map((command) => `${' '.repeat(indent)}${escapeControls(command)}\n`).join('');
 
-/** Returns whether a line of a hint is an indented command. */
-const isCommandLine = (line: string): boolean =>
-  line.startsWith(' ') && splitCommand(line.trimStart()).words === '';
-
-/** Like {@link wrapped}, but a final command gets its own line, with `commandIndent` spaces. */
-export function messageLines(start: string, message: string, commandIndent = start.length + 2): string {
-  const { words, command } = splitCommand(message);
-  if (command === undefined) return wrapped(start, message);
-  return `${wrapped(start, `${words || 'run'}:`)}${' '.repeat(commandIndent)}${escapeControls(command)}\n`;
+/** Like {@link wrapped}, but each command follows on its own line, with `commandIndent` spaces. */
+function sentenceLines(start: string, { text, commands }: Step, commandIndent: number): string {
+  if (commands.length === 0) return wrapped(start, text);
+  return wrapped(start, `${text || 'run'}:`) + commandLines(commands, commandIndent);
 }
 
 const padLabel = (label: string): string => `  ${label} `.padEnd(LABEL_WIDTH);
 
 /** Formats an indented message of a report. */
-export const labeledLine = (label: string, message: string): string => messageLines(padLabel(label), message);
+export function labeledLine(label: string, sentence: Sentence): string {
+  const start = padLabel(label);
+  return sentenceLines(start, toSteps(sentence)[0]!, start.length + 2);
+}
+
+/** Formats a list of a result, such as its warnings, with the same label for each item. */
+export function labeledLines(label: string, texts: readonly string[]): string {
+  return listSteps(texts)
+    .map((sentence) => labeledLine(label, sentence))
+    .join('');
+}
 
 /** Formats an indented line of a report that holds data, such as a key. */
 export const dataLine = (label: string, data: string): string =>
@@ -87,23 +82,15 @@ export const tookLine = (tookMs: number): string => labeledLine('took', `${(took
 
 /** Formats a next step as a sentence, with its command below it. */
 export function stepLines(text: string, command?: ShellText): string {
-  return sentenceLines(text, command);
+  return nextStepLines(command === undefined ? step(text) : step(text, command));
 }
 
-/** Formats one line of a hint as a next step. */
-export function hintStepLines(line: string): string {
-  if (isCommandLine(line)) return `${escapeControls(line)}\n`;
-  const { words, command } = splitCommand(line.trimStart());
-  return sentenceLines(words.replace(/^; |: ?$/g, '') || 'next, run', command);
-}
-
-function sentenceLines(text: string, command: string | undefined): string {
-  const sentence = text.replace(/^(?!etcd)[a-z]/, (letter) => letter.toUpperCase());
+/** Like {@link stepLines}, for a step of a result. */
+export function nextStepLines({ text, commands }: Step): string {
+  const sentence = (text || 'next, run').replace(/^(?!etcd)[a-z]/, (letter) => letter.toUpperCase());
   // A full stop would look like a part of a final path or flag.
-  const end = /(?:^| )[\w']+$/.test(sentence) ? '.' : '';
-  return command === undefined
-    ? wrapped('', sentence + end)
-    : `${wrapped('', `${sentence}:`)}  ${escapeControls(command)}\n`;
+  const end = commands.length === 0 && /(?:^| )[\w']+$/.test(sentence) ? '.' : '';
+  return sentenceLines('', { text: sentence + end, commands }, 2);
 }
 
 let inputFlags = sh``;
@@ -113,22 +100,16 @@ export function setInputFlags(flags: ShellText): void {
   inputFlags = flags;
 }
 
-function withInputFlags(line: string): string {
-  const { command = '' } = splitCommand(line.trimStart());
-  return /^etcdkit (?!ctl )/.test(command) && !command.includes(inputFlags) ? line + inputFlags : line;
+function withInputFlags(command: string): string {
+  return /^etcdkit (?!ctl )/.test(command) && !command.includes(inputFlags) ? command + inputFlags : command;
 }
 
-/** Formats the hints of an error or a finding. An indented line of a hint is a command. */
-export function hintLines(hint: string | undefined, indent = 2): string {
-  const margin = ' '.repeat(indent);
-  const format = (line: string): string =>
-    isCommandLine(line)
-      ? `${margin}${escapeControls(line)}\n`
-      : messageLines(`${margin}hint: `, line, indent + 2);
-  return hint?.split('\n').map(withInputFlags).map(format).join('') ?? '';
-}
-
-/** Formats a step of an error like a hint. */
-export function errorStepLines({ text, command }: HintStep): string {
-  return `${wrapped('  hint: ', `${text}:`)}    ${withInputFlags(command)}\n`;
+/** Formats the hint of an error or a finding. */
+export function hintLines(hint: Hint, indent = 2): string {
+  const start = `${' '.repeat(indent)}hint: `;
+  return toSteps(hint)
+    .map(({ text, commands }) =>
+      sentenceLines(start, { text, commands: commands.map(withInputFlags) }, indent + 2),
+    )
+    .join('');
 }

@@ -2,9 +2,11 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import { judgeOrder, pathBetween } from '../../../src/commands/upgrade-check/order.ts';
 import type { Version } from '../../../src/store/versions.ts';
+import { argument, sh, type ShellText } from '../../../src/base/text/shell.ts';
 
+const ask = (next: Version): ShellText => sh`ask ${argument(next)}`;
 const judge = (from: Version, to: Version, memberCount: number): string[] =>
-  judgeOrder({ from, to, memberCount }, (next) => `ask ${next}`).map(
+  judgeOrder({ from, to, memberCount }, ask).map(
     ({ code, severity, hint }) => `${severity} ${code}${hint === undefined ? '' : ` (${hint})`}`,
   );
 
@@ -28,12 +30,12 @@ test('treats a skipped version in a downgrade as a note', () => {
 
 test('rejects a rolling upgrade from a patch release that is known to be too old', () => {
   const severityOf = (release: string): string =>
-    judgeOrder({ from: '3.6', to: '3.7', memberCount: 3, release }, String)[0]!.severity;
+    judgeOrder({ from: '3.6', to: '3.7', memberCount: 3, release }, ask)[0]!.severity;
   assert.deepEqual(['3.6.5', '3.6.11', '3.7.0'].map(severityOf), ['fatal', 'note', 'note']);
 });
 
 test('names no upgrade path for a cluster that has not agreed on a version', () => {
-  const findings = judgeOrder({ from: '3.5', to: '3.7', memberCount: 3, isAgreed: false }, String);
+  const findings = judgeOrder({ from: '3.5', to: '3.7', memberCount: 3, isAgreed: false }, ask);
   assert.deepEqual(
     findings.map(({ hint }) => hint),
     ['start all members, and check again'],

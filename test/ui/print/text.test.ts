@@ -1,7 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { headLine, hintLines, splitCommand, wrapped } from '../../../src/ui/print/text.ts';
+import { headLine, hintLines, labeledLine, labeledLines, wrapped } from '../../../src/ui/print/text.ts';
 import { paintVerdicts } from '../../../src/ui/print/verdict-colours.ts';
+import { argument, sh } from '../../../src/base/text/shell.ts';
+import { step } from '../../../src/base/text/step.ts';
 
 test('wraps at 100 columns, but not inside quoted data', () => {
   const start = 'x'.repeat(90);
@@ -13,13 +15,11 @@ test('keeps a verdict on the line of a long path', () => {
   assert.equal(headLine(path, 'GOOD, but read-only'), `${path}: GOOD, but read-only\n`);
 });
 
-test('puts a final command on its own line, and leaves prose alone', () => {
+test('puts each command of a step on its own line', () => {
   assert.equal(
-    hintLines(String.raw`see: etcdkit verify 'a, b'\''s: c'`),
-    String.raw`  hint: see:${'\n'}    etcdkit verify 'a, b'\''s: c'${'\n'}`,
+    hintLines([step('see', sh`etcdkit verify ${argument('a: b')}`), step('', sh`ls`, sh`etcdkit doctor`)]),
+    "  hint: see:\n    etcdkit verify 'a: b'\n  hint: run:\n    ls\n    etcdkit doctor\n",
   );
-  assert.deepEqual(splitCommand('etcdkit doctor'), { words: '', command: 'etcdkit doctor' });
-  assert.equal(splitCommand('first: etcdkit doctor, then wait').command, undefined);
 });
 
 test('colours a verdict, but not the same word in a name or a detail', () => {
@@ -32,9 +32,9 @@ test('colours a verdict, but not the same word in a name or a detail', () => {
   );
 });
 
-test('does not lay out shell syntax from the data as a command', () => {
-  assert.equal(splitCommand('the key a: etcdkit $(mark)').command, undefined);
-  assert.doesNotMatch(hintLines('remove a\n  mark'), /^ *mark/m);
-  const command = "etcdkit verify 'a: etcdkit '\\''b'";
-  assert.deepEqual(splitCommand(command), { words: '', command });
+test('does not lay out text from the data as a command', () => {
+  for (const key of ['a: etcdkit member stop', 'a\n  etcdkit member stop']) {
+    const texts = [hintLines(`remove ${key}`), labeledLine('note', key), labeledLines('note', [key])];
+    for (const text of texts) assert.match(text, /^ +(?:hint|note)[^\n]*\n$/);
+  }
 });
