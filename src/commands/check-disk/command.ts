@@ -25,7 +25,7 @@ export const checkDiskCommand = defineOperation({
     ['check disk /var/lib/etcd --allow-running', 'measure it while etcd runs'],
   ],
   load: async () => (await import('./check-disk.ts')).checkDisk,
-  text: diskText,
+  text: (result) => ({ text: diskText(result), path: result.path, verdict: result.verdict }),
   status: ({ verdict }) => (verdict === 'fast-enough' ? 'good' : 'failed'),
 });
 

@@ -3,6 +3,7 @@ import { escapeControls } from '../../base/text/go-text.ts';
 import { andMore } from '../../base/text/humanize.ts';
 import { labeledLine as line, wrapped } from '../../ui/print/text.ts';
 import { type ReportEntry, toRow } from '../../ui/report-entry.ts';
+import type { ReportText } from '../../ui/print/verdict-colours.ts';
 import { placeText } from './ranking.ts';
 import type {
   ComparedCompleteness,
@@ -30,13 +31,18 @@ function sortByRank({ inputs }: CompareResult): ComparedInput[] {
 }
 
 /** Returns the text report. */
-export function compareText(result: CompareResult): string {
+export function compareText(result: CompareResult): ReportText {
   const { inputs, clusters, data, conflicts, divergences, completeness } = result;
   const warnings = result.warnings.map((warning) => wrapped('', `Warning: ${warning}`, 2));
-  const details = [...inputs.map(memberText), ...warnings].join('');
+  const members = inputs.map((input) => ({
+    text: memberText(input),
+    path: input.path,
+    verdict: input.verdict,
+  }));
+  const details = [...members, ...warnings];
   if (clusters.length > 1) {
     const groups = clusters.map((paths) => `${listed(paths)} (${clusterText(findInput(result, paths[0]!))})`);
-    return wrapped('', `These are members of different clusters: ${groups.join('; ')}`, 2) + details;
+    return [wrapped('', `These are members of different clusters: ${groups.join('; ')}`, 2), ...details];
   }
   let text = wrapped('', recommendationText(result), 2);
   for (const [i, { rank, path, reasons }] of sortByRank(result).entries()) {
@@ -47,7 +53,7 @@ export function compareText(result: CompareResult): string {
   else if (inputs.length > 1)
     text += 'The data was not compared: no two inputs are readable at the same revision\n';
   text += conflicts.map((conflict) => conflictText(conflict, result)).join('');
-  return text + divergences.map(divergenceText).join('') + details;
+  return [text, ...divergences.map(divergenceText), ...details];
 }
 
 /** Returns the heading of the ranking. The runbooks take the member to keep from a line that begins with `Keep`. */

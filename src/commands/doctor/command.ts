@@ -31,7 +31,11 @@ export const doctorCommand = defineOperation({
   ],
   load: async () => (await import('./doctor.ts')).doctor,
   inputCount: 0,
-  text: (result, { flags }) => doctorText(result, { isReplay: flags.facts !== undefined }),
+  text: (result, { flags }) => ({
+    text: doctorText(result, { isReplay: flags.facts !== undefined }),
+    verdict: result.verdict,
+    isLimited: result.risks.length > 0,
+  }),
   status: ({ verdict }) => EXIT_STATUS[verdict],
 });
 

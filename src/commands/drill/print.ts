@@ -3,17 +3,18 @@ import { escapeControls } from '../../base/text/go-text.ts';
 import { plural } from '../../base/text/humanize.ts';
 import { describeKeys } from '../../check/kube-needs.ts';
 import { labeledLine } from '../../ui/print/text.ts';
+import type { JudgedText } from '../../ui/print/verdict-colours.ts';
 import type { DrillResult } from './drill.ts';
 import { listDrillLimits } from './limits.ts';
 
 const seconds = (tookMs: number): string => `${(tookMs / 1000).toFixed(1)}s`;
 
-export function drillText(result: DrillResult): string {
+export function drillText(result: DrillResult): JudgedText {
   const { path, server, revision, keyCount, keysSha256, notes, output, restoreMs, startMs } = result;
   const limits = listDrillLimits(result);
   const keys = result.kubernetes?.encryptionKeys ?? [];
   const times = `restore ${seconds(restoreMs)}, start ${seconds(startMs)}`;
-  return [
+  const text = [
     `${escapeControls(path)}: COMES UP${limits.length > 0 ? `, but ${limits.join(', and ')}` : ''}\n`,
     labeledLine('server', server),
     labeledLine(
@@ -25,4 +26,5 @@ export function drillText(result: DrillResult): string {
     labeledLine('recovery', `${seconds(result.recoveryMs)} (${times})`),
     output === null ? '' : labeledLine('kept', `${output}, with authentication off`),
   ].join('');
+  return { text, path, verdict: result.verdict, isLimited: limits.length > 0 };
 }

@@ -65,7 +65,10 @@ export const k8sExtractCommand = defineOperation({
   ],
   load: async () => (await import('./extract.ts')).k8sExtract,
   skipsDamage: true,
-  text: extractText,
+  text(result, call) {
+    const text = extractText(result, call);
+    return result.verdict === 'partial' ? { text, verdict: 'partial' } : text;
+  },
   status: ({ verdict }) => STATUSES[verdict],
   async run(call, { perform, print }) {
     // The findings end before the report, which names the next steps.

@@ -46,7 +46,13 @@ export const recoverCommand = defineOperation({
     const { lost, identity, verbose } = call.flags;
     const until = result.until === null ? undefined : parseUntil(result.until);
     const command = repeatCommand('recover', call, ['data-dir', 'output', 'lost'], until);
-    return recoverText(result, { lost, command, inputFlags: identityFlags(identity), isVerbose: verbose });
+    const text = recoverText(result, {
+      lost,
+      command,
+      inputFlags: identityFlags(identity),
+      isVerbose: verbose,
+    });
+    return { text, verdict: result.verdict };
   },
 });
 

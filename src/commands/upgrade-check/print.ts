@@ -2,11 +2,12 @@
 import { humanizeBytes, plural } from '../../base/text/humanize.ts';
 import { findingLines } from '../../ui/print/findings.ts';
 import { headLine, labeledLine, stepLines, wrapped } from '../../ui/print/text.ts';
+import type { JudgedText } from '../../ui/print/verdict-colours.ts';
 import type { UpgradeCheckResult } from './upgrade-check.ts';
 
 const VERDICTS = { ready: 'READY', 'not-ready': 'NOT READY', unchecked: 'UNCHECKED' } as const;
 
-export function upgradeText(result: UpgradeCheckResult, { isVerbose }: { isVerbose: boolean }): string {
+export function upgradeText(result: UpgradeCheckResult, { isVerbose }: { isVerbose: boolean }): JudgedText {
   const { path, to, findings, checked, notChecked } = result;
   const verdict = VERDICTS[result.verdict];
   let text = headLine(path, `${verdict} for etcd ${to}`) + labeledLine('input', describeInput(result));
@@ -18,7 +19,7 @@ export function upgradeText(result: UpgradeCheckResult, { isVerbose }: { isVerbo
   if (result.verdict === 'ready') text += labeledLine('covers', describeCoverage(result));
   if (isVerbose) text += labeledLine('checked', checked.join(', '));
   if (notChecked.length > 0) text += wrapped('  not checked: ', notChecked.join(', '));
-  return text + stepLines(nextStep(result));
+  return { text: text + stepLines(nextStep(result)), path, verdict: result.verdict };
 }
 
 function describeInput(result: UpgradeCheckResult): string {

@@ -17,7 +17,7 @@ import { CONNECTION_FLAGS, SHARED_FLAGS } from '../../ui/shared-flags.ts';
 import { fleetEntries, printSeries, seriesCountLine } from './print-fleet.ts';
 import { summaryGauges } from './print-metrics.ts';
 import { backupCountLine, backupEntry, backupLines, noticeLines, worstFirst } from './print-summary.ts';
-import { verifyText } from './print-verify.ts';
+import { judgedInput } from './print-verify.ts';
 import type { VerifiedInput, VerifyResult } from './result.ts';
 import type { ListedOperand } from './verify-series.ts';
 
@@ -133,7 +133,7 @@ function printInput(call: VerifyCall, format: Format | 'prometheus', input: Veri
   if (!isShown(call, input)) return;
   if (format === 'jsonl') writeReport(`${encodeJson(input as object as ReportValue)}\n`);
   else if (format === 'simple' && !call.flags.summary)
-    writeVerdicts(call, verifyText(input, { isVerbose: call.flags.verbose }));
+    writeVerdicts(call, judgedInput(input, { isVerbose: call.flags.verbose }));
 }
 
 /** Prints the end of a series of backups. If the metrics go to a file, stdout has the text, for the log of the job. */

@@ -27,7 +27,8 @@ export function printSeries(call: Call, format: Format | 'prometheus', series: V
   if (format === 'simple') {
     const verdict = verdictWords(series).toUpperCase().padEnd(VERDICT_WIDTH);
     const start = `${verdict}  ${escapeControls(series.path)} `;
-    writeVerdicts(call, wrapped(start, ` ${describeSeries(series)}`, VERDICT_WIDTH + 2));
+    const text = wrapped(start, ` ${describeSeries(series)}`, VERDICT_WIDTH + 2);
+    writeVerdicts(call, { text, verdict: series.verdict });
   }
   for (const warning of series.warnings) writeNotice(`Warning: ${warning}`);
 }

@@ -7,6 +7,7 @@ import { isOutsideLayout } from '../../input/layouts.ts';
 import { flagText } from '../../ui/flags.ts';
 import { wrapped } from '../../ui/print/text.ts';
 import type { ReportEntry } from '../../ui/report-entry.ts';
+import type { JudgedText } from '../../ui/print/verdict-colours.ts';
 import { summarizeWarnings, type VerifiedInput, type VerifyResult } from './result.ts';
 import type { VerifiedSeries } from './series-row.ts';
 import { BACKUP_STATES, type BackupState, timeText } from './states.ts';
@@ -62,7 +63,7 @@ export function toSeriesRow(path: string, result: VerifyResult): VerifiedSeries 
 }
 
 /** Returns one line for each backup. */
-export function backupLines(inputs: readonly VerifiedInput[]): string {
+export function backupLines(inputs: readonly VerifiedInput[]): JudgedText[] {
   const stateWidth = inputs.reduce((width, input) => Math.max(width, toState(input).length), 0);
   const pathWidth = inputs.reduce((width, { path }) => Math.max(width, path.length), 0);
   const line = (input: VerifiedInput): string =>
@@ -71,7 +72,7 @@ export function backupLines(inputs: readonly VerifiedInput[]): string {
       ` ${describeBackup(input)}`,
       stateWidth + 2,
     );
-  return inputs.map(line).join('');
+  return inputs.map((input) => ({ text: line(input), verdict: toState(input) }));
 }
 
 /** Returns the row for `table` and `fields`. */

@@ -11,12 +11,27 @@ import { headLine, labeledLine, memberText, nextStepLines } from '../../ui/print
 import type { VerifiedCluster, VerifiedInput, VerifiedLayer } from './result.ts';
 import { timeText } from './states.ts';
 import type { OriginJson } from '../../store/schema/origin.ts';
+import type { JudgedText } from '../../ui/print/verdict-colours.ts';
 
 /** The damage gets the lines that the rest of the report leaves, but its first finding is always shown. */
 const LINES_MAX = 12;
 const NOTE_LENGTH_MAX = 68;
 
 const lineCount = (text: string): number => text.split('\n').length - 1;
+
+/** The verdicts whose text differs from their name in JSON. */
+const SHOWN_VERDICTS = { missing: 'unchecked', changed: 'changed-while-read' } as const;
+
+/** Returns the text report with its verdict. */
+export function judgedInput(input: VerifiedInput, options: { isVerbose: boolean }): JudgedText {
+  const { path, verdict } = input;
+  return {
+    text: verifyText(input, options),
+    path,
+    verdict: verdict === 'missing' || verdict === 'changed' ? SHOWN_VERDICTS[verdict] : verdict,
+    isLimited: input.verdictText.length > verdict.length,
+  };
+}
 
 /** Returns the text report. With `isVerbose`, it has every finding with its code, and the account of all bytes. */
 export function verifyText(input: VerifiedInput, { isVerbose }: { isVerbose: boolean }): string {

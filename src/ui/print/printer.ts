@@ -11,7 +11,7 @@ import { encodeJson, printJson, printJsonLines } from './json.ts';
 import { fieldText, type Report, type ReportEntry, type ReportValue, toEntry } from '../report-entry.ts';
 import { printLabeled, printSimple } from './simple.ts';
 import { printTable } from './table.ts';
-import { writeVerdicts } from './verdict-colours.ts';
+import { type ReportText, writeVerdicts } from './verdict-colours.ts';
 
 export type Format = (typeof GLOBAL_FLAGS)['write-out']['words'][number];
 
@@ -39,7 +39,7 @@ export function choosePrinter(
 /** The forms of a result besides its JSON. */
 export interface ResultText<Result, Call> {
   /** Returns the text of the format `simple`. Without it, that format is made from `entries`. */
-  text?(result: Result, call: Call): string;
+  text?(result: Result, call: Call): ReportText;
   /** Returns the rows of `table` and `fields` where those must equal etcdutl's. By default they have the JSON's fields. */
   entries?(result: Result, call: Call): ReportEntry[];
 }

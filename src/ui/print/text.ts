@@ -41,7 +41,7 @@ const PATH_LENGTH_MAX = 40;
 export function headLine(path: string, verdict: string): string {
   return path.length > PATH_LENGTH_MAX
     ? `${escapeControls(path)}: ${wrapped('', verdict, 2)}`
-    : wrapped('', `${path}: ${verdict}`, 2);
+    : wrapped(`${escapeControls(path)}: `, verdict, 2);
 }
 
 const commandLines = (commands: readonly string[], indent: number): string =>

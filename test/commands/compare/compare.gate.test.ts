@@ -17,7 +17,7 @@ import { fixture, VERSIONS } from '../../support/fixtures.ts';
 import { appendTo } from '../../support/member-copy.ts';
 import { scratch } from '../../support/scratch.ts';
 import { databasePath, SimulatedMember } from '../../support/simulated-member.ts';
-import { unwrapped } from '../../support/text.ts';
+import { plainText, unwrapped } from '../../support/text.ts';
 import { unchanged } from '../../support/unchanged.ts';
 import { compact, puts } from '../../support/workloads.ts';
 
@@ -142,7 +142,7 @@ describe('members with equal hashes at their common revision', () => {
     assert.equal(report.agreement?.groups.length, 2);
     assert.deepEqual(order(report).at(-1), [3, paths[0]]);
     assert.match(
-      unwrapped(compareText(toCompareResult(report))),
+      unwrapped(plainText(compareText(toCompareResult(report)))),
       /differ +\S+ has revision 2 at entry 4, but \S+ has revision 3 at entry 4/,
     );
   });
@@ -212,7 +212,7 @@ describe('members with equal hashes at their common revision', () => {
       const report = await compare(given);
       assert.deepEqual([report.agreement?.groups.length, report.completeness?.isComplete], [2, false]);
       assert.deepEqual(order(report)[0], [1, paths[2]]);
-      assert.doesNotMatch(compareText(toCompareResult(report)), /^Keep/m);
+      assert.doesNotMatch(plainText(compareText(toCompareResult(report))), /^Keep/m);
     }
   });
 
@@ -351,6 +351,9 @@ describe('members with different data', () => {
       await ahead.directory({ firstIndex: 5 }),
       await behind.directory({ firstIndex: 5 }),
     ]);
-    assert.match(compareText(toCompareResult(report)), /^Choose the member to keep: their data differs/);
+    assert.match(
+      plainText(compareText(toCompareResult(report))),
+      /^Choose the member to keep: their data differs/,
+    );
   });
 });

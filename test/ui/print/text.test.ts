@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { headLine, hintLines, labeledLine, labeledLines, wrapped } from '../../../src/ui/print/text.ts';
-import { paintVerdicts } from '../../../src/ui/print/verdict-colours.ts';
+import { paintVerdicts, type ReportText } from '../../../src/ui/print/verdict-colours.ts';
 import { argument, sh } from '../../../src/base/text/shell.ts';
 import { step } from '../../../src/base/text/step.ts';
 
@@ -23,12 +23,15 @@ test('puts each command of a step on its own line', () => {
 });
 
 test('colours a verdict, but not the same word in a name or a detail', () => {
-  const paint = (colour: string, text: string): string => `<${colour} ${text}>`;
+  const path = 'a\n: GOOD b';
+  const report: ReportText = [
+    { text: headLine(path, 'DAMAGED'), path, verdict: 'damaged' },
+    'GOOD: DAMAGED\n',
+    { text: 'COMES UP, but full\n', verdict: 'comes-up', isLimited: true },
+  ];
   assert.equal(
-    paintVerdicts('a: GOOD, but full\n  note: DAMAGED\nNOT READY\nGOODS: GOOD\nGOOD.db: DAMAGED\n', {
-      paint,
-    }),
-    'a: <yellow GOOD>, but full\n  note: DAMAGED\n<red NOT READY>\nGOODS: <green GOOD>\nGOOD.db: <red DAMAGED>\n',
+    paintVerdicts(report, (colour, text) => `<${colour} ${text}>`),
+    'a\\u000a: GOOD b: <red DAMAGED>\nGOOD: DAMAGED\n<yellow COMES UP>, but full\n',
   );
 });
 
