@@ -6,6 +6,8 @@
  */
 import { type Hint, hinted, hintSteps, toSteps, withSteps } from './base/text/step.ts';
 
+export type { Hint };
+
 /** The part that an error or a finding affects. Code that handles a group of codes decides on this. */
 export type Affected =
   /** Only the call: its arguments, its target, or a server. */

@@ -35,6 +35,6 @@ export function assertNotV2Backup(database: string, name: string): void {
     hint: [
       'use a backup of snapshot save; Kubespray keeps it beside member/, as snapshot.db',
       'if etcd has run here, its WAL can have later writes: move member/snap/db away, and run recover',
-    ].join('\n'),
+    ],
   });
 }

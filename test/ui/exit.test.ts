@@ -3,6 +3,8 @@ import { test } from 'node:test';
 import { COMPARISON_EXIT_CODES, describeError, classifyError, toExitCode } from '../../src/ui/exit.ts';
 import { createStyle } from '../../src/ui/style.ts';
 import { CorruptError, RefusedError, ToolError, UnsupportedError, UsageError } from '../../src/errors.ts';
+import { step } from '../../src/base/text/step.ts';
+import { sh } from '../../src/base/text/shell.ts';
 
 const native = createStyle(undefined);
 const compat = createStyle('3.6');
@@ -40,7 +42,7 @@ test('reserves exit code 1 for a difference in comparisons', () => {
 test('prints message, location and hint, but only the etcdutl message under --compat', () => {
   const error = new CorruptError('bolt.page.flags', 'page 7: unknown type', {
     where: { file: 'a.db', offset: 28_672, page: 7 },
-    hint: 'first\nsecond',
+    hint: ['first', 'second'],
     upstream: 'upstream says so',
   });
   assert.equal(
@@ -51,7 +53,7 @@ test('prints message, location and hint, but only the etcdutl message under --co
 });
 
 test('prints no prefix on a line that continues a hint', () => {
-  const error = new RefusedError('migrate.diverges', 'x', { hint: 'run:\n  etcdkit version' });
+  const error = new RefusedError('migrate.diverges', 'x', { hint: step('run', sh`etcdkit version`) });
   assert.equal(describeError(error, native), 'Error: x\n  hint: run:\n    etcdkit version\n');
 });
 

@@ -9,8 +9,7 @@
 import { spawnSync } from 'node:child_process';
 import { closeSync, constants, existsSync, openSync, readFileSync, statfsSync, statSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { RefusedError, ToolError } from '../../errors.ts';
-import type { Hint } from '../text/step.ts';
+import { type Hint, RefusedError, ToolError } from '../../errors.ts';
 import { isDirectory, isFile } from './directory.ts';
 import { ioError } from './io-error.ts';
 import { type FileIdentity, readFileIdentity } from './open-file-holders.ts';

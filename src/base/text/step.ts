@@ -18,7 +18,7 @@ export interface Step {
 /** A step, or the words of one that has no command. */
 export type Sentence = Words | Step;
 
-/** What the operator can do next: one sentence, or one for each line. */
+/** Advice for the operator: one sentence, or one for each line. */
 export type Hint = Sentence | readonly Sentence[];
 
 /** Key of the steps from which the strings of an object or a list were rendered. */

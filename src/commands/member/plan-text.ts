@@ -1,6 +1,8 @@
 /** The text of the plans and the results of the commands that change the member of this host. */
 import { joinWithAnd } from '../../base/text/humanize.ts';
-import { labeledLine, labeledLines, wrapped } from '../../ui/print/text.ts';
+import { labeledLine, labeledLines, sentenceLines, wrapped } from '../../ui/print/text.ts';
+import { step } from '../../base/text/step.ts';
+import { sh } from '../../base/text/shell.ts';
 import type {
   MemberControlPlan,
   MemberOutcome,
@@ -28,22 +30,21 @@ export function controlPlanText({ name, steps, notes, warnings }: MemberControlP
 
 /** Returns the result of `member stop`, `member start` or `member install`. */
 export function controlText(result: MemberControlPlan & MemberOutcome, verb: string): string {
-  if (result.steps.length === 0) return wrapped('', stateText(result)) + labeledLines('note', result.notes);
+  if (result.steps.length === 0) return stateText(result) + labeledLines('note', result.notes);
   if (result.dryRun) return controlPlanText(result, verb) + UNCHANGED;
-  return (
-    wrapped('', stateText(result)) + keptDataText(result.keptPaths) + labeledLines('warning', result.warnings)
-  );
+  return stateText(result) + keptDataText(result.keptPaths) + labeledLines('warning', result.warnings);
 }
 
 function stateText({ name, state, absentNames: absent, revision }: MemberControlPlan): string {
   const texts = {
     installed: `is installed${revision === null ? '' : ` at revision ${revision}`}; start etcd when all members are installed`,
     stopped: 'is stopped, also after a reboot; etcdkit member start undoes that',
-    waiting: `runs, and waits for ${joinWithAnd(absent)}. When they run, check it with: etcdkit member start`,
+    waiting: `runs, and waits for ${joinWithAnd(absent)}. When they run, check it with`,
     running: 'runs, but has served no read',
     serving: `serves at revision ${revision}${absent.length > 0 ? `, so far without ${joinWithAnd(absent)}` : ''}`,
   };
-  return `${name} ${texts[state]}`;
+  const commands = state === 'waiting' ? [sh`etcdkit member start`] : [];
+  return sentenceLines('', step(`${name} ${texts[state]}`, commands), 2);
 }
 
 export function replacePlanText({ name, sourceNames, steps, warnings, notes }: MemberReplacePlan): string {

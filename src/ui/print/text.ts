@@ -48,7 +48,7 @@ const commandLines = (commands: readonly string[], indent: number): string =>
   commands.map((command) => `${' '.repeat(indent)}${escapeControls(command)}\n`).join('');
 
 /** Like {@link wrapped}, but each command follows on its own line, with `commandIndent` spaces. */
-function sentenceLines(start: string, { text, commands }: Step, commandIndent: number): string {
+export function sentenceLines(start: string, { text, commands }: Step, commandIndent: number): string {
   if (commands.length === 0) return wrapped(start, text);
   return wrapped(start, `${text || 'run'}:`) + commandLines(commands, commandIndent);
 }
