@@ -16,6 +16,8 @@ import { inputDisplayName } from '../input/input.ts';
 import { isNamedAsBackup } from '../input/layouts.ts';
 import { toLocalPath } from '../input/sources.ts';
 import { recognise } from '../datadir/paths.ts';
+import { type Hint, hintSteps, step, type Step } from '../base/text/step.ts';
+import type { ShellText } from '../base/text/shell.ts';
 import { verifyCommand } from './advice.ts';
 
 /** Codes with which a reader rejects a path that is not what it expects. */
@@ -35,7 +37,7 @@ const UNRECOGNISED: readonly ErrorCode[] = [
 const explained = new WeakSet<ToolError>();
 
 /** Returns a command's own hints for damage. It receives the general ones, without the suggestion of `verify`. */
-export type Adviser = (hints: string[]) => string[];
+export type Adviser = (hints: Step[]) => Hint;
 
 /** Returns the error that all commands give for the input that has failed, with display names. */
 export async function explainInputError(
@@ -62,7 +64,7 @@ export async function explainInputError(
   const result = new (isDamage ? CorruptError : ToolError)(fault.code, fault.message, {
     ...(fault.where && { where: fault.where }),
     ...(fault.affects && { affects: fault.affects }),
-    hint: (advise && fault instanceof CorruptError ? advise(hints) : hints).join('\n'),
+    hint: advise && fault instanceof CorruptError ? advise(hints) : hints,
     // etcdutl reports the first error as it is.
     upstream: error.upstream ?? error.message,
     cause: fault === error ? error.cause : error,
@@ -72,10 +74,11 @@ export async function explainInputError(
 }
 
 /** Returns the hint of the fault, and that of the operation if both have met damage. `fallback` replaces a missing one. */
-function listHints(fault: ToolError, error: ToolError, fallback: string | undefined): string[] {
+function listHints(fault: ToolError, error: ToolError, fallback: ShellText | undefined): Step[] {
+  const orFallback = (owner: ToolError): Step[] =>
+    owner.hint === undefined && fallback ? [step('', fallback)] : hintSteps(owner);
   const hasBoth = fault !== error && fault instanceof CorruptError && error instanceof CorruptError;
-  const hints = hasBoth ? [fault.hint, error.hint ?? fallback] : [fault.hint ?? fallback];
-  return hints.filter((hint) => hint !== undefined);
+  return hasBoth ? [...hintSteps(fault), ...orFallback(error)] : orFallback(fault);
 }
 
 function isSameDamage(cause: ToolError, error: ToolError): boolean {
