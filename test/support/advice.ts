@@ -2,4 +2,7 @@
 import { stepText } from '../../src/base/text/step.ts';
 import { type Advice, adviceSteps } from '../../src/check/advice.ts';
 
-export const adviceText = (advice: Advice): string => adviceSteps(advice).map(stepText).join('; ');
+/** Joins a command that needs the one before with `&&`. */
+export function adviceText(advice: Advice): string {
+  return adviceSteps(advice).map(stepText).join('; ').replace('; then run: ', ' && ');
+}

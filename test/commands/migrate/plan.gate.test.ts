@@ -277,7 +277,7 @@ for (const from of ['3.5', '3.6'] as const) {
     await assert.rejects(run(dataDir, '3.7', { force: true }), {
       code: 'migrate.diverges',
       message: /^cannot raise the storage version above the cluster version/,
-      hint: /^upgrade without migrate.*\n  etcdkit upgrade check .* --to 3\.7$/,
+      hint: /^upgrade without migrate.*: etcdkit upgrade check .* --to 3\.7$/,
     });
     await run(dataDir, '3.6');
     await editRows(dataDir, 'members', { ff: '{"id":255,"peerURLs":["http://127.0.0.1:10"]}' });
