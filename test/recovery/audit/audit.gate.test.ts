@@ -147,7 +147,7 @@ test('compares every backup with the result', async (t) => {
   const inputs = [await member.directory(), ...backups, await backupOf(t, await branch(t, 'b', 3))];
   await assert.rejects(plan(...inputs), {
     code: 'agreement.cluster',
-    hint: /15 keys:\n {2}etcdkit recover .*\n.* 13 keys:\n {2}etcdkit recover /,
+    hint: /15 keys: etcdkit recover .*\n.* 13 keys: etcdkit recover /,
   });
 });
 
