@@ -465,3 +465,17 @@ export function throwDamage(finding: Finding): void {
     throw new UnsupportedError(code, message, { where, hint: hintSteps(finding) });
   throw new CorruptError(code, message, { where });
 }
+
+/** Returns whether an error is caused by the data, as opposed to a failing disk, a permission or a signal. */
+export function isDataError(error: unknown): error is ToolError {
+  if (error instanceof CorruptError || error instanceof RefusedError) return true;
+  return (
+    error instanceof ToolError &&
+    (error.code === 'io.not-found' || ['format', 'path'].includes(affectedBy(error)))
+  );
+}
+
+/** Returns undefined for an error that the data has caused, and rethrows other errors. */
+export function ignoreDataError(error: unknown): undefined {
+  if (!isDataError(error)) throw error;
+}

@@ -4,7 +4,7 @@ import type { Pacer } from '../base/work/pacer.ts';
 import type { EffectiveWal, WalEntry } from '../datadir/effective-wal.ts';
 import type { SourceRecord } from '../datadir/source-record.ts';
 import { type MemberSummary, readMemberSummary } from '../datadir/summary.ts';
-import { type ExaminedWal, examineWal } from '../datadir/wal-reading.ts';
+import { type WalReading, readWal } from '../datadir/wal-reading.ts';
 import { ToolError } from '../errors.ts';
 import { formatId } from '../format/ids.ts';
 import { listSegments } from '../format/wal/reader.ts';
@@ -45,10 +45,10 @@ export async function findLaterWrites(
   return { count, isIncomplete: hasGap || endLoss !== undefined };
 }
 
-async function examine(walDir: string, pacer: Pacer): Promise<ExaminedWal | undefined> {
+async function examine(walDir: string, pacer: Pacer): Promise<WalReading | undefined> {
   try {
     const { segments } = isDirectory(walDir) ? listSegments(walDir) : { segments: [] };
-    return segments.length > 0 ? await examineWal(segments, pacer) : undefined;
+    return segments.length > 0 ? await readWal(segments, 'salvage', pacer) : undefined;
   } catch (error) {
     if (!(error instanceof ToolError) || error.code === 'interrupted') throw error;
     return undefined;

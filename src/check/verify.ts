@@ -226,9 +226,9 @@ class Pass {
     if (!this.#isTreeIntact) return;
     const { walDir } = this.#input;
     const wals = async (): Promise<EffectiveWal[]> => {
-      const { examineWal } = await import('../datadir/wal-reading.ts');
+      const { readWal } = await import('../datadir/wal-reading.ts');
       const segments = walDir !== undefined && isDirectory(walDir) ? listSegments(walDir).segments : [];
-      return segments.length > 0 ? [(await examineWal(segments, pacer)).wal] : [];
+      return segments.length > 0 ? [(await readWal(segments, 'salvage', pacer)).wal] : [];
     };
     for (const { key, main } of (await this.#history?.zeroSuspects.findDamaged(new BoltView(source), wals)) ??
       [])

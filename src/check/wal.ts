@@ -25,7 +25,7 @@ import type { EffectiveWal } from '../datadir/effective-wal.ts';
 import { findStrayEntry, memberDatabasePath, type WalPaths } from '../datadir/paths.ts';
 import { readSnap, type Snap } from '../datadir/snap-reader.ts';
 import { RESTORE_TERM } from '../datadir/start.ts';
-import { endsInFullSegment, missingCommitted, scanWal } from '../datadir/wal-reading.ts';
+import { endsInFullSegment, missingCommitted, readWal } from '../datadir/wal-reading.ts';
 import type { WalScan } from '../datadir/wal-scan.ts';
 import { type SchemaState, schemaTraitsOf } from '../store/schema/state.ts';
 import { checkPosition, isForeignWal } from './agreement/position.ts';
@@ -77,14 +77,9 @@ export async function checkWal(options: WalCheckOptions): Promise<StartOutcome> 
     );
     return { starts: [] };
   }
-  let isWhole = true;
-  let isUndamaged = true;
-  const walSink: FindingSink = (finding) => {
-    if (finding.severity === 'fatal') isWhole = false;
-    if (finding.severity !== 'note') isUndamaged = false;
-    sink(finding);
-  };
-  const wal = await scanWal(segments, walSink, options.pacer);
+  const { wal, findings, isDamaged } = await readWal(segments, 'check', options.pacer);
+  for (const finding of findings) sink(finding);
+  const isWhole = findings.every(({ severity }) => severity !== 'fatal');
   const scan = { wal, snaps, snapNames: names, isWhole };
   accountLog(wal.reader, bytes);
   const missing = missingCommitted(wal);
@@ -101,7 +96,7 @@ export async function checkWal(options: WalCheckOptions): Promise<StartOutcome> 
     addFacts(scan, facts);
     return { starts: [] };
   }
-  const compared = await compareDatabase(wal, isUndamaged ? options : { ...options, source: undefined });
+  const compared = await compareDatabase(wal, isDamaged ? { ...options, source: undefined } : options);
   const obstacle = checkLayout(input, found) ?? compared.obstacle;
   checkSnapRecords(scan, input, found);
   reportUnreadable(unreadable, scan, sink);

@@ -92,6 +92,8 @@ export class EffectiveWal {
   readonly cluster = new ClusterLog();
   /** Highest index at which `--force-new-cluster` has replaced an entry; 0 if there is none. */
   lastForcedIndex = 0;
+  /** Term of the first entry, even if that was replaced; 0 if there is none. */
+  firstTerm = 0;
   /** Whether the WAL continues after the initial membership changes. */
   hasNormalEntry = false;
   /** Whether the member was created by a restore, or damage hides whether it was. */
@@ -321,6 +323,7 @@ export class EffectiveWal {
     // If this entry does not directly follow the pending snapshot, the member restarted before it used that snapshot.
     this.#pendingSnapshot = undefined;
     if (type === ENTRY_TYPE.normal) this.hasNormalEntry = true;
+    this.firstTerm ||= term;
 
     const isDetached = this.isEndDamaged && this.#mayFollowLostEntries({ index, term, type, data, at });
     const { lastIndex } = this;

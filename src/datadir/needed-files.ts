@@ -3,10 +3,11 @@ import { listNames } from '../base/fs/directory.ts';
 import type { Pacer } from '../base/work/pacer.ts';
 import type { Finding } from '../errors.ts';
 import { receivedName, parseReceivedName, parseSnapName } from '../format/snap/file.ts';
-import type { Segment, WalEvent } from '../format/wal/reader.ts';
-import { EffectiveWal } from './effective-wal.ts';
+import type { Segment } from '../format/wal/reader.ts';
+import type { EffectiveWal } from './effective-wal.ts';
 import { readSnapDirectory } from './snap-reader.ts';
 import { committedRecords, findStartSnap, type SnapPoint } from './start.ts';
+import { readWal } from './wal-reading.ts';
 
 /** The range of WAL entries, excluding overwritten ones. */
 export interface WalRange {
@@ -30,15 +31,9 @@ export interface WalSummary extends Pick<EffectiveWal, 'reader' | 'records' | 'c
  * running server has purged it.
  */
 export async function summarizeWal(segments: readonly Segment[], pacer: Pacer): Promise<WalSummary> {
-  let damage: Finding | undefined;
-  const findings = (finding: Finding): void => {
-    if (finding.severity === 'fatal') damage ??= finding;
-  };
-  let firstTerm = 0;
-  const onEvent = (event: WalEvent): void => {
-    if (event.kind === 'entry') firstTerm ||= event.term;
-  };
-  const { reader, records, commit } = await EffectiveWal.scan(segments, { pacer, findings, onEvent });
+  const { wal, findings } = await readWal(segments, 'check', pacer);
+  const { reader, records, commit, firstTerm } = wal;
+  const damage = findings.find(({ severity }) => severity === 'fatal');
   const { firstIndex, lastIndex, lastTerm } = reader;
   const range =
     firstIndex === undefined ? undefined : { firstIndex, firstTerm, lastIndex: lastIndex!, lastTerm, commit };

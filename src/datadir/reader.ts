@@ -1,62 +1,25 @@
 /** Reads the state that decides whether a server starts from a member: small buckets, .snap files and the WAL. */
 import { join } from 'node:path';
 import type { WarningLog } from '../base/fs/staging.ts';
-import { plural } from '../base/text/humanize.ts';
 import type { Pacer } from '../base/work/pacer.ts';
-import { CorruptError, ToolError } from '../errors.ts';
+import { ToolError } from '../errors.ts';
 import { SNAP_DIRECTORY } from '../format/datadir.ts';
 import type { V2Store } from '../format/snap/v2store.ts';
-import { listSegments, type Segment } from '../format/wal/reader.ts';
 import type { SchemaState } from '../store/schema/state.ts';
-import { hintSteps } from '../base/text/step.ts';
-import { EffectiveWal } from './effective-wal.ts';
-import { type MemberState, buildMemberState } from './member-state.ts';
+import type { EffectiveWal } from './effective-wal.ts';
+import { buildMemberState, type MemberState } from './member-state.ts';
 import { currentCluster } from './membership.ts';
-import { type InputPaths } from './paths.ts';
+import type { InputPaths } from './paths.ts';
 import { readDatabaseSchema } from './schema-reader.ts';
 import { readUsableSnaps } from './snap-reader.ts';
 import { replayMembership } from './v2-membership.ts';
+import { readWal, requireSegments } from './wal-reading.ts';
 
 /** Paths of a member's files. */
 export interface MigrationPaths {
   database: string;
   snapDir: string;
   walDir: string;
-}
-
-/** Reads the WAL. Throws on damage that would stop a server or cost it records, but accepts a torn last write. */
-export async function readWal(walDir: string, pacer: Pacer): Promise<EffectiveWal> {
-  const { segments } = listSegments(walDir);
-  if (segments.length === 0) {
-    throw new CorruptError('wal.sequence', `there are no segments in ${walDir}`, {
-      where: { file: walDir },
-      hint: 'use --wal-dir if the WAL is elsewhere',
-      upstream: 'failed to open wal: wal: file not found',
-    });
-  }
-  return await readSegments(segments, pacer);
-}
-
-/** Like {@link readWal}, for the given segments. */
-export async function readSegments(segments: readonly Segment[], pacer: Pacer): Promise<EffectiveWal> {
-  try {
-    const wal = await EffectiveWal.scan(segments, { pacer });
-    const { file, offset, intactAfter } = wal.reader.end!;
-    if (intactAfter === 0) return wal;
-    const message = `a server cuts off ${plural(intactAfter, 'intact record')} behind a broken one`;
-    throw new CorruptError('wal.torn', message, { where: { file, offset } });
-  } catch (error) {
-    throw error instanceof CorruptError ? unreadable(error) : error;
-  }
-}
-
-function unreadable(error: CorruptError): CorruptError {
-  return new CorruptError(error.code, error.message, {
-    ...(error.where ? { where: error.where } : {}),
-    cause: error,
-    hint: hintSteps(error),
-    upstream: `failed to read wal: ${error.upstream ?? error.message}`,
-  });
 }
 
 /** Reads the database, .snap files and WAL of a member. */
@@ -75,7 +38,7 @@ export async function readBeside(
   log: WarningLog,
   pacer: Pacer,
 ): Promise<{ state: MemberState; wal: EffectiveWal }> {
-  const wal = await readWal(walDir, pacer);
+  const { wal } = await readWal(requireSegments(walDir), 'strict', pacer);
   return { state: buildMemberState(schema, wal, readUsableSnaps(snapDir, log)), wal };
 }
 

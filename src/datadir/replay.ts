@@ -194,3 +194,12 @@ export function assertContinues({ firstIndex, segments }: EffectiveWal, consiste
     { where: { file: segments[0]?.path ?? '' }, hint: 'use the WAL that belongs to this database' },
   );
 }
+
+/** Returns the error for a database that is lost and cannot be rebuilt, because the WAL is incomplete. */
+export function cannotRebuild(reason: string, file: string, wal: EffectiveWal): CorruptError {
+  const message = `${reason}; the database cannot be rebuilt, because ${wal.whyIncomplete}`;
+  return new CorruptError('log.database-behind', message, {
+    where: { file },
+    hint: 'use another member or a backup',
+  });
+}

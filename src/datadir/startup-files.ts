@@ -10,10 +10,11 @@ import { chooseSegments } from '../format/wal/name.ts';
 import { listSegments, type Segment } from '../format/wal/reader.ts';
 import { openStoredRows } from '../store/backend/stored-rows.ts';
 import { decodeSchema, type SchemaState } from '../store/schema/state.ts';
-import { EffectiveWal } from './effective-wal.ts';
+import type { EffectiveWal } from './effective-wal.ts';
 import type { MemberPaths } from './paths.ts';
 import { type BrokenSnap, readSnapDirectory, type Snap } from './snap-reader.ts';
 import { findStartSnap } from './start.ts';
+import { readWal } from './wal-reading.ts';
 
 /** Position at which to truncate a segment. */
 export interface Cut {
@@ -115,16 +116,14 @@ async function readTail(
     const reached = snapNames.includes(receivedName(snap.index)) ? Math.max(applied, snap.index) : applied;
     const from = Math.min(reached, snap.index);
     if (segments[0]!.index > from) continue;
-    const wal = await EffectiveWal.scan(chooseSegments(segments, from, walDir), { pacer });
+    const { wal } = await readWal(chooseSegments(segments, from, walDir), 'start', pacer);
     if (findStartSnap([snap], wal)) return { wal, snap };
   }
   const begin = segments[0]!.index;
   if (begin > applied) throw databaseBehind(applied, begin, walDir);
   const from = begin > 0 ? applied : 0;
-  return {
-    wal: await EffectiveWal.scan(chooseSegments(segments, from, walDir), { pacer }),
-    snap: undefined,
-  };
+  const { wal } = await readWal(chooseSegments(segments, from, walDir), 'start', pacer);
+  return { wal, snap: undefined };
 }
 
 function databaseBehind(applied: number, begin: number, walDir: string): RefusedError {

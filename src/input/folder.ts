@@ -4,7 +4,6 @@ import { basename, join, resolve } from 'node:path';
 import { listNames, pathExists } from '../base/fs/directory.ts';
 import { MemorySource, openFile, type Source } from '../base/fs/source.ts';
 import { Pacer } from '../base/work/pacer.ts';
-import { CorruptError } from '../errors.ts';
 import { DATABASE_NAME, MEMBER_DIRECTORY, SNAP_DIRECTORY, WAL_DIRECTORY } from '../format/datadir.ts';
 import { ENTRY_TYPE } from '../format/proto/raftpb.ts';
 import { isV2Request } from '../format/proto/request.ts';
@@ -13,6 +12,7 @@ import { isMemberPart } from '../datadir/locate.ts';
 import { findMemberDir } from '../datadir/paths.ts';
 import { isV2Database, V2_DATABASE_SIZE_MAX } from '../datadir/v2-backup.ts';
 import type { Context } from '../context.ts';
+import { listSegments } from '../format/wal/reader.ts';
 import { isLevelFile } from './file-type.ts';
 import { childPath, type FolderEntry } from './folder-entry.ts';
 import { type BackupLayout, layoutOfFolder, mayBeKubespray } from './layouts.ts';
@@ -99,14 +99,11 @@ async function readWalKind(folder: string, context: Context): Promise<'v2' | 'v3
   const walDir = childPath(folder, `${MEMBER_DIRECTORY}/${WAL_DIRECTORY}`);
   if ((await listFolder(walDir, context)).length === 0) return 'v2';
   if (isS3Url(folder)) return 'unknown';
-  const { readUsableWal } = await import('../datadir/wal-reading.ts');
-  try {
-    const { wal, loss } = await readUsableWal(walDir, new Pacer({ signal: context.signal }));
-    for (const { type, data } of wal.entries({ after: 0, upTo: Infinity }))
-      if (type === ENTRY_TYPE.normal && data?.length && !isV2Request(data)) return 'v3';
-    return loss === undefined ? 'v2' : 'unknown';
-  } catch (error) {
-    if (error instanceof CorruptError) return 'unknown';
-    throw error;
-  }
+  const { readWal } = await import('../datadir/wal-reading.ts');
+  const { segments } = listSegments(walDir);
+  if (segments.length === 0) return 'unknown';
+  const { wal, isDamaged } = await readWal(segments, 'check', new Pacer({ signal: context.signal }));
+  for (const { type, data } of wal.entries({ after: 0, upTo: Infinity }))
+    if (type === ENTRY_TYPE.normal && data?.length && !isV2Request(data)) return 'v3';
+  return isDamaged ? 'unknown' : 'v2';
 }

@@ -17,14 +17,16 @@ import type { OpenedInput } from '../input/input.ts';
 import { type InputFiles, listMemberFiles, parseSnapIndex } from '../input/member-files.ts';
 import { schemaOfBolt } from '../datadir/schema-reader.ts';
 import { readRevisionWithBumps } from '../datadir/summary.ts';
-import { examineWal } from '../datadir/wal-reading.ts';
-import { assertUndamaged, ignoreDataError, openBase } from '../replay/base.ts';
 import { scanLastPosition } from '../replay/last-position.ts';
 import { BoltView } from '../store/backend/bolt-view.ts';
 import { openDatabase } from '../store/database.ts';
 import { EMPTY_STORE_REVISION, hasHugeRevision, newestRevision } from '../store/mvcc/newest-revision.ts';
 import { REVISION_SIZE } from '../store/mvcc/record.ts';
 import { originOf } from '../store/schema/origin.ts';
+import { assertUndamaged } from '../check/undamaged.ts';
+import { ignoreDataError } from '../errors.ts';
+import { readWal } from '../datadir/wal-reading.ts';
+import { planMember } from '../recovery/member-state.ts';
 
 /** The highest revision that a file or directory of the old cluster can have reached. */
 export interface OldRevision {
@@ -80,12 +82,12 @@ async function readFile(input: OpenedInput): Promise<number | undefined> {
 async function readMember(input: OpenedInput): Promise<number | undefined> {
   input.assertSound();
   const pacer = new Pacer({ signal: input.context.signal });
-  using base = await openBase(input.files, { pacer });
-  const { kind, loss, database, schema, wal } = base;
+  using member = await planMember([input], {}, pacer);
+  const { kind, revision, index } = member.plan.base;
+  const { wal, damage } = member;
   // The older meta page can be from before a bump.
-  if (kind === 'older meta page' || loss !== undefined) return undefined;
-  const revision = Math.max(EMPTY_STORE_REVISION, newestRevision(new BoltFile(database.source)));
-  const unapplied = wal.entries({ after: schema.consistentIndex ?? 0, upTo: wal.lastIndex });
+  if (kind === 'older meta page' || damage.length > 0) return undefined;
+  const unapplied = wal.entries({ after: index!, upTo: wal.lastIndex });
   const bound = revision + countPossibleRevisions(unapplied);
   if (kind !== 'empty database') return bound;
   // etcd can have bootstrapped this WAL beside an old database.
@@ -127,7 +129,7 @@ async function scanRevision(paths: readonly string[], pacer: Pacer): Promise<num
 
 /** Returns the highest index that the last segment or the name of a raft snapshot shows. */
 async function readLastIndex({ segments, snapDir }: InputFiles, pacer: Pacer): Promise<number> {
-  const { wal } = await examineWal(segments.slice(-1), pacer);
+  const { wal } = await readWal(segments.slice(-1), 'salvage', pacer);
   const snapIndexes = listNames(snapDir!).map((name) => parseSnapIndex(name) ?? 0);
   return Math.max(wal.lastIndex, wal.commit, ...wal.spans().map((span) => span.lastIndex), ...snapIndexes);
 }

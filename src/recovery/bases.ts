@@ -14,7 +14,6 @@ import { parseReceivedName } from '../format/snap/file.ts';
 import { certainEntries, type EffectiveWal, isCertainSpan, type WalEntry } from '../datadir/effective-wal.ts';
 import { replayEntries } from '../datadir/replay.ts';
 import { RESTORE_TERM } from '../datadir/start.ts';
-import { type BaseKind, isContradiction } from '../replay/base.ts';
 import { ACCOUNT_BUCKETS, findDifferentRow } from '../replay/comparison.ts';
 import { findReapplied } from '../replay/early-rows.ts';
 import { hasAlteredTtl } from '../replay/lease-ttls.ts';
@@ -41,12 +40,12 @@ import { startsHistory } from '../store/schema/origin.ts';
 import { encodeIndex } from '../store/schema/rows.ts';
 import { schemaTraitsOf } from '../store/schema/state.ts';
 import type { Version } from '../store/versions.ts';
+import { countsAsDamage } from '../check/outcome.ts';
 import type { InputDatabase } from './inputs/database.ts';
 import type { AppliedPoint, InputWal, MergedWal } from './inputs/merged-wal.ts';
 import { DifferentHistories } from './pages/record-set.ts';
 import type { StateTree } from './pages/tree.ts';
-
-export type RecoveryBaseKind = BaseKind | 'backup' | 'salvaged records';
+import type { RecoveryBaseKind } from './claim.ts';
 
 /** A state that the WAL can be applied to. */
 export interface RecoveryBase {
@@ -85,7 +84,7 @@ const COMPARED_MAX = 2;
 /** Number of common writes that prove the same history. A client may have repeated a single one after a restore. */
 const ANCHORS_MIN = 2;
 
-/** Returns the candidates from the newest to the oldest. For one member, the order is that of `replay/base.ts`. */
+/** Returns the candidates from the newest to the oldest. */
 export async function listCandidates(readable: ReadableInputs): Promise<BaseCandidate[]> {
   const { databases, wals, wal, version } = readable;
   const candidates: BaseCandidate[] = [];
@@ -242,6 +241,14 @@ async function isUsable(
 }
 
 /**
+ * Returns whether two records of a key contradict each other. The earlier one may be the damaged one, and the tree of
+ * the older meta page then holds it without a sign of damage.
+ */
+function isContradiction(damage: ToolError | undefined): boolean {
+  return damage?.code === 'mvcc.history' || damage?.code === 'mvcc.tombstone';
+}
+
+/**
  * Compares a tree with its own WAL. If there is none, or it has a gap, one that holds its last entry is used too. A tree that
  * is disputed by another database is compared with all such WALs.
  */
@@ -272,6 +279,7 @@ async function findWalContradiction(
     database.isOffWal = isDoubted && (endsInTail(tree, wals) || (await precedesRestore(subject)));
     if (database.isOffWal) return undefined;
   }
+  if (tree === database.live) database.walMisfit ??= findings.find(countsAsDamage);
   for (const { where } of findings) if (where.key !== undefined) database.contradictedKeys.add(where.key);
   const found = findings.find((finding) => affectedBy(finding) === 'base');
   return found && new CorruptError(found.code, found.message, { where: found.where });

@@ -1,8 +1,16 @@
 /** The result that the planner proposes, and that the audit judges. Both import it, and neither imports the other. */
-import type { BaseKind } from '../replay/base.ts';
 import type { Until } from '../replay/until.ts';
 import type { BackendView } from '../store/backend/backend.ts';
 import type { Version } from '../store/versions.ts';
+
+/** The kinds of base. A received database is a `.snap.db` file from the leader. */
+export type RecoveryBaseKind =
+  | 'database'
+  | 'older meta page'
+  | 'received database'
+  | 'empty database'
+  | 'backup'
+  | 'salvaged records';
 
 /** A proposed result. The audit takes nothing on trust: `source` only tells it where to look. */
 export interface RecoveryClaim {
@@ -21,11 +29,4 @@ export interface RecoveryClaim {
   keepTail?: boolean | undefined;
   /** The etcd version whose rules apply the WAL. Defaults to the version of the data. */
   targetVersion?: Version | undefined;
-}
-
-/** Returns where the audit finds a base of this kind. */
-export function claimedSource(kind: BaseKind | 'backup', path: string): RecoveryClaim['source'] {
-  return kind === 'empty database'
-    ? { kind: 'empty' }
-    : { kind: kind === 'older meta page' ? 'older' : 'live', path };
 }

@@ -19,17 +19,17 @@ import { guessPageSize } from '../format/bolt/page-scan.ts';
 import type { Segment } from '../format/wal/reader.ts';
 import type { EffectiveWal } from '../datadir/effective-wal.ts';
 import { schemaOfView } from '../datadir/schema-reader.ts';
-import { type ExaminedWal, examineWal } from '../datadir/wal-reading.ts';
-import { assertUndamaged } from '../replay/base.ts';
+import { type WalReading, readWal } from '../datadir/wal-reading.ts';
 import { type LastPosition, scanLastPosition } from '../replay/last-position.ts';
 import { BoltView } from '../store/backend/bolt-view.ts';
 import { readFileParts } from '../store/file-parts.ts';
+import { assertUndamaged } from '../check/undamaged.ts';
 
 /** The facts of one recovery. It keeps the databases open until it is disposed of. */
 export class InputFacts implements Disposable {
   readonly pacer: Pacer;
   readonly #databases = new Map<string, DatabaseFacts>();
-  readonly #wals = new Map<string, Promise<ExaminedWal>>();
+  readonly #wals = new Map<string, Promise<WalReading>>();
 
   constructor(pacer: Pacer) {
     this.pacer = pacer;
@@ -40,9 +40,9 @@ export class InputFacts implements Disposable {
     return ensure(this.#databases, path, () => new DatabaseFacts(path, this.pacer));
   }
 
-  wal(segments: readonly Segment[]): Promise<Readonly<ExaminedWal>> {
+  wal(segments: readonly Segment[]): Promise<Readonly<WalReading>> {
     return ensure(this.#wals, segments.map(({ path }) => path).join('\0'), () =>
-      examineWal(segments, this.pacer),
+      readWal(segments, 'salvage', this.pacer),
     );
   }
 

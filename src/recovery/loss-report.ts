@@ -29,7 +29,8 @@ import type { Salvaged } from './salvage/salvage.ts';
 const MANY_KEYS = 100_000;
 
 export interface LossReport {
-  sources: SourceCount[];
+  /** Counts the records of each source, which takes one pass over them. */
+  countSources: () => Promise<SourceCount[]>;
   losses: Loss[];
   /**
    * Yields the keys that may differ from those of the cluster. A key can appear for several reasons. `guessedIndex` is the
@@ -98,7 +99,7 @@ export async function reportLosses(result: Attempt, inputs: ReadableInputs): Pro
   const disputed = await findDisputedKeys(result.rows, rival ? [rival.rows] : [], pacer);
   const inGap = behindGap ? await findKeysInGap(result, inputs) : [];
   return {
-    sources: await countSources(result, inputs),
+    countSources: () => countSources(result, inputs),
     losses,
     releaseKeys() {
       if (!salvaged || salvaged.keys.size < MANY_KEYS) return;

@@ -7,7 +7,7 @@ import { isForeignWal } from '../check/agreement/position.ts';
 import { OTHER_WRITES, decodeV3Request } from '../check/agreement/writes.ts';
 import { CorruptError, type ErrorCode, RefusedError, ToolError, UnsupportedError } from '../errors.ts';
 import { detectDataVersion } from '../datadir/data-version.ts';
-import type { Replay } from '../datadir/replay.ts';
+import { cannotRebuild, type Replay } from '../datadir/replay.ts';
 import { schemaOfView } from '../datadir/schema-reader.ts';
 import { findDisputedKeys } from '../replay/comparison.ts';
 import { highestSeenRevision } from '../replay/shared-history.ts';
@@ -25,7 +25,7 @@ import {
   type ReadableInputs,
   type RecoveryBase,
 } from './bases.ts';
-import { claimedSource, type RecoveryClaim } from './claim.ts';
+import { type RecoveryClaim } from './claim.ts';
 import type { InputDatabase } from './inputs/database.ts';
 import { byOrigin, type RecoveryInputs } from './inputs/inputs.ts';
 import { MergedWal } from './inputs/merged-wal.ts';
@@ -52,6 +52,8 @@ export interface RecoveryPlan extends LossReport {
   replay: Omit<Replay, 'lastIndex'> | undefined;
   /** The recovered state. */
   rows: BackendView;
+  /** The damage that keeps the inputs from an exact state, if the planner knows one. */
+  obstacle: CorruptError | undefined;
   revision: number;
   /** Description of the point that `until` names. */
   until: string | undefined;
@@ -177,6 +179,7 @@ async function planFrom(inputs: UsedInputs, options: RecoveryOptions, pacer: Pac
     base: { kind: base.kind, path: base.path, revision: base.revision, index: base.point?.index },
     replay,
     rows,
+    obstacle: findObstacle(attempt, planning),
     revision,
     until: message,
     origin: base.point?.index === 0 ? undefined : origin,
@@ -210,7 +213,22 @@ async function untilNextRevision(attempt: Attempt, planning: Planning): Promise<
 
 function provableSource({ base, behindGap }: Attempt): RecoveryClaim['source'] {
   if (base.kind === 'salvaged records' || base.losses.length > 0 || behindGap) return undefined;
-  return claimedSource(base.kind, base.path);
+  if (base.kind === 'empty database') return { kind: 'empty' };
+  return { kind: base.kind === 'older meta page' ? 'older' : 'live', path: base.path };
+}
+
+function findObstacle(attempt: Attempt, { databases, wals }: Planning): CorruptError | undefined {
+  const { base } = attempt;
+  const used = databases.find(({ name }) => name === base.path);
+  const damage = provableSource(attempt)
+    ? used?.walMisfit && base.kind !== 'older meta page'
+      ? used.walMisfit
+      : undefined
+    : ((used ?? databases[0])?.damage ?? used?.walMisfit ?? wals.find((input) => input.damage)?.damage);
+  if (damage) return new CorruptError(damage.code, damage.message, { where: damage.where ?? {} });
+  const [first] = wals;
+  const isLost = databases.length === 0 && first?.wal.whyIncomplete !== undefined;
+  return isLost ? cannotRebuild('there is no database', first.path, first.wal) : undefined;
 }
 
 /** Returns the best attempt, with the entries behind a gap. */

@@ -1,13 +1,12 @@
 /** Describes each of the histories among the inputs of a recovery, so that the operator can choose one. */
 import type { Pacer } from '../base/work/pacer.ts';
-import { RefusedError } from '../errors.ts';
+import { ignoreDataError, RefusedError } from '../errors.ts';
 import type { OpenedInput } from '../input/input.ts';
 import { listMemberFiles } from '../input/member-files.ts';
 import { InputFacts } from './facts.ts';
 import { RecoveryInputs } from './inputs/inputs.ts';
 import type { DifferentHistories } from './pages/record-set.ts';
 import { planRecovery, type RecoveryOptions } from './plan.ts';
-import { ignoreDataError } from '../replay/base.ts';
 import { Overlay } from '../store/backend/overlay.ts';
 import { MvccStore } from '../store/mvcc/store.ts';
 import { step } from '../base/text/step.ts';

@@ -4,28 +4,27 @@ import { andMore, plural } from '../base/text/humanize.ts';
 import { argument, sh, type ShellText } from '../base/text/shell.ts';
 import type { Audit } from './audit/audit.ts';
 import type { WalEnds } from './audit/end.ts';
-import type { RecoveryBaseKind } from './bases.ts';
 import type { RecoveryPlan } from './plan.ts';
 import {
   type AffectedGroup,
   type AffectedKey,
   type Loss,
   LOSS_KINDS,
+  type SourceCount,
   UNCERTAINTIES,
 } from '../replay/losses.ts';
 import { appendRange, countRevisions, type RevisionRange, subtractRanges } from '../replay/ranges.ts';
 import { isEdited, type Origin, type OriginFacts } from '../store/schema/origin.ts';
 import type { Version } from '../store/versions.ts';
+import type { RecoveryBaseKind } from './claim.ts';
 
 /** The outcome of a recovery. */
 export interface RecoverReport
   extends
-    Pick<
-      RecoveryPlan,
-      'base' | 'replay' | 'revision' | 'until' | 'sources' | 'losses' | 'warnings' | 'origin'
-    >,
+    Pick<RecoveryPlan, 'base' | 'replay' | 'revision' | 'until' | 'losses' | 'warnings' | 'origin'>,
     Pick<Audit, 'verdict' | 'walEnds' | 'limits' | 'doubt' | 'uncoveredCount'> {
   paths: string[];
+  sources: SourceCount[];
   /** The inputs that can know a higher revision than the result, which a restore must exceed. */
   laterPaths: string[];
   /** The etcd version that a restore must be written for, if the cluster version is below the storage version. */

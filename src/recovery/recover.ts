@@ -181,7 +181,7 @@ interface OpenedOptions extends RecoveryRequest {
   unreadable?: readonly string[];
   skipped?: readonly string[];
   /** Returns the error to throw as soon as the verdict is certain to be PARTIAL. */
-  refusal?: ((known: KnownLosses) => ToolError) | undefined;
+  refusal?: ((known: KnownLosses, obstacle: CorruptError | undefined) => ToolError) | undefined;
 }
 
 /** An audited result that is not written yet. It reads from the inputs until it is disposed of. */
@@ -260,7 +260,7 @@ async function openOneHistory(
   });
   try {
     const { plan, audit } = await planAndAudit(recoveryInputs, inputs, options, { unreadable, facts, disk });
-    const { base, replay, revision, until, sources } = plan;
+    const { base, replay, revision, until } = plan;
     const losses = mergeLosses(plan.losses, audit.losses);
     const verdict = losses.length > 0 ? 'PARTIAL' : audit.verdict;
     function* affectedKeys(): Generator<AffectedKey> {
@@ -293,7 +293,7 @@ async function openOneHistory(
       replay,
       revision,
       until,
-      sources,
+      sources: await plan.countSources(),
       origin: plan.origin,
       losses,
       histories: histories.length > 1 ? histories : [],
@@ -309,7 +309,7 @@ async function openOneHistory(
       backup: undefined,
       tookMs: 0,
     };
-    if (verdict === 'PARTIAL' && options.refusal) throw options.refusal(report);
+    if (verdict === 'PARTIAL' && options.refusal) throw options.refusal(report, plan.obstacle);
     const inputBytes = recoveryInputs.sizeBytes;
     const wals = recoveryInputs.wals.map(({ wal }) => wal);
     const write: Recovery['write'] = (staged, command) => {
@@ -373,7 +373,7 @@ async function planAndAudit(
   const { claim, end, until } = plan;
   // The audit withdraws no loss. But only the audit can tell whether `--keep-tail` would avoid every loss.
   if (options.refusal && plan.losses.length > 0 && !lacksOnlyTail(plan))
-    throw options.refusal({ base: plan.base, losses: mergeLosses(plan.losses, []) });
+    throw options.refusal({ base: plan.base, losses: mergeLosses(plan.losses, []) }, plan.obstacle);
   const audit = await auditResult(
     end === undefined ? claim : { ...claim, until: undefined },
     inputs,

@@ -15,7 +15,7 @@ import { RESTORE_TERM } from '../datadir/start.ts';
 import { THROWAWAY_PASSWORD_COST } from '../store/apply/users.ts';
 import { BoltView } from '../store/backend/bolt-view.ts';
 import { Overlay } from '../store/backend/overlay.ts';
-import { assertUndamaged } from './base.ts';
+import { assertUndamaged } from '../check/undamaged.ts';
 import { ACCESS_BUCKETS, findDifferentRow, placeState } from './comparison.ts';
 
 /** Returns whether the WAL fails to lead from the live tree to the later one. The live tree must be undamaged. */

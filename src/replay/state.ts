@@ -16,7 +16,9 @@ import {
   type Finding,
   findingOf,
   type FindingSink,
+  isDataError,
   ToolError,
+  UnsupportedError,
 } from '../errors.ts';
 import { BoltFile } from '../format/bolt/file.ts';
 import { checkMetas } from '../format/bolt/meta.ts';
@@ -42,9 +44,8 @@ import { decodeMark, FINISHED_KEY, SCHEDULED_KEY } from '../store/mvcc/marks.ts'
 import { EMPTY_STORE_REVISION, lastRecordRevision } from '../store/mvcc/newest-revision.ts';
 import { encodeRevision } from '../store/mvcc/record.ts';
 import { ORIGIN_KEY, originOf } from '../store/schema/origin.ts';
-import { type Base, isDataError, openBase } from './base.ts';
+import { type PlannedMember } from '../recovery/member-state.ts';
 import { LenientView } from './lenient-view.ts';
-import { describeReplay, isUpToDate, replayMember } from './member-replay.ts';
 import type { Until } from './until.ts';
 
 export interface StateOptions extends Pick<InputOptions, 'takesNewest'> {
@@ -183,10 +184,11 @@ export async function readOpenedState<T>(
   const copy = isLive && !hasDigest(files) ? await openConsistentCopy(files.database, context) : undefined;
   // A concurrent writer can cause false findings, so they are held back until the input is known to be unchanged.
   const findings = new Damage(copy || files.kind === 'backup' ? report : undefined);
-  const base = files.walDir !== undefined && !isLive ? await tryBase(input, findings) : undefined;
-  using opened = base ?? withoutWal(copy ?? openDatabase(files.database));
+  const member = files.walDir !== undefined && !isLive ? await tryMember(input, findings) : undefined;
+  using opened = member ?? withoutWal(copy ?? openDatabase(files.database));
   const { database } = opened;
-  using digest = options.isVerified ? undefined : new DigestCheck(database);
+  // The planner has checked the SHA-256 of a member's database.
+  using digest = options.isVerified || member ? undefined : new DigestCheck(database);
   const checkDigest = async (): Promise<void> => {
     await digest?.report((finding) => {
       opened.assertUnchanged();
@@ -204,7 +206,7 @@ export async function readOpenedState<T>(
         input: files,
         databaseName: input.withDisplayPaths(files.database),
         database,
-        base,
+        member,
         isLive,
         settle,
         checkDigest,
@@ -235,15 +237,14 @@ function hasDigest({ kind, database: path }: InputPaths): boolean {
   return database.trailer !== undefined;
 }
 
-/**
- * Opens the base that a stopped member's WAL applies to. If the member has a database but no usable base, reports the
- * reason to `damage` and returns undefined.
- */
-async function tryBase(input: OpenedInput, damage: Damage): Promise<Base | undefined> {
+/** Plans the state of a stopped member. If it has a database but no state, reports the reason to `damage` and returns undefined. */
+async function tryMember(input: OpenedInput, damage: Damage): Promise<PlannedMember | undefined> {
+  // A single file needs no planner, so it is loaded only here.
+  const { planMember } = await import('../recovery/member-state.ts');
   try {
-    return await openBase(input.files, { pacer: new Pacer({ signal: input.context.signal }) });
+    return await planMember([input], {}, new Pacer({ signal: input.context.signal }));
   } catch (error) {
-    if (!isDataError(error) || error.code === 'schema.unsupported' || !isThere(input.files.database))
+    if (!isDataError(error) || error instanceof UnsupportedError || !isThere(input.files.database))
       throw error;
     const message = `the database is shown without its WAL: ${error.message}`;
     damage.add({ code: 'log.tail', severity: 'lossy', where: { file: input.files.walDir! }, message });
@@ -251,7 +252,7 @@ async function tryBase(input: OpenedInput, damage: Damage): Promise<Base | undef
   }
 }
 
-function withoutWal(database: Database): Pick<Base, 'database' | 'assertUnchanged'> & Disposable {
+function withoutWal(database: Database): Pick<PlannedMember, 'database' | 'assertUnchanged'> & Disposable {
   return {
     database,
     assertUnchanged: () => assertUnchanged(database),
@@ -309,23 +310,16 @@ type Opening = Pick<
   State,
   'path' | 'input' | 'databaseName' | 'database' | 'isLive' | 'settle' | 'checkDigest'
 > & {
-  base: Base | undefined;
+  member: PlannedMember | undefined;
 };
 
 async function openState(
-  { path, input, databaseName, database, base, isLive, settle, checkDigest }: Opening,
+  { path, input, databaseName, database, member, isLive, settle, checkDigest }: Opening,
   { revision: asked = 0, revisionFlag = '--rev', until, encryptionConfig, walDir }: StateOptions,
   damage: Damage,
   context: Context,
 ): Promise<State> {
-  checkTruncation(database, damage.add);
-  assertHasRoot(database.source, damage.add);
-  // With an invalid meta page, the other one may name an older state. Only a WAL makes up for that.
-  if (!base) checkMetas(database.source, database.bolt.metas, damage.add);
-  checkLostBuckets(new BoltFile(database.source, { report: () => {} }), damage.add);
-  const file = new LenientView(database.source, damage.add);
-  const log = base && (await withLog(base, file, { path, damage }, context));
-  const stored = log?.rows ?? file;
+  const stored = member ? readMemberRows(member, path, damage) : readFileRows(database, damage);
   const rows =
     encryptionConfig === undefined
       ? stored
@@ -334,7 +328,7 @@ async function openState(
     ...[SCHEDULED_KEY, FINISHED_KEY].map((key) => readMark(rows, key, damage)),
   );
   const current = Math.max(
-    log?.revision ??
+    member?.plan.revision ??
       lastRecordRevision(new BoltFile(database.source, { report: damage.add, isReread: true })),
     compactRevision,
     EMPTY_STORE_REVISION,
@@ -357,7 +351,7 @@ async function openState(
     ).resolveInMember(
       until,
       { rows: stored, revision: current, compactRevision, pacer },
-      { wal: base?.wal, path: isLive ? 'STOPPED-MEMBER' : path, inputFlags },
+      { wal: member?.wal, path: isLive ? 'STOPPED-MEMBER' : path, inputFlags },
     ));
   if (point && !('revision' in until)) context.notice?.(`reading at ${point.message}`, 'routine');
   const revision = point?.revision ?? asked;
@@ -368,6 +362,7 @@ async function openState(
     input: isLive ? undefined : path,
     inputFlags,
   });
+  const replay = member?.plan.replay;
   const isPast = revision !== 0 && revision < current;
   return new State({
     path,
@@ -382,7 +377,7 @@ async function openState(
     revision: isPast ? revision : current,
     newestRevision: current,
     compactRevision,
-    appliedFromLog: log?.entryCount ?? 0,
+    appliedFromLog: replay ? replay.to - replay.from : 0,
     report: damage.add,
     firstDamage: () => damage.first,
     settle,
@@ -401,28 +396,22 @@ function readMark(rows: BackendView, key: string, damage: Damage): number {
   }
 }
 
-interface WithLog {
-  rows: BackendView;
-  revision: number;
-  entryCount: number;
+function readFileRows(database: Database<Source>, { add }: Damage): BackendView {
+  checkTruncation(database, add);
+  assertHasRoot(database.source, add);
+  // With an invalid meta page, the other one may name an older state.
+  checkMetas(database.source, database.bolt.metas, add);
+  checkLostBuckets(new BoltFile(database.source, { report: () => {} }), add);
+  return new LenientView(database.source, add);
 }
 
-/**
- * Applies the WAL entries to the base and reports the replay to `damage`. Returns undefined if the base is already up
- * to date.
- */
-async function withLog(
-  base: Base,
-  view: BackendView,
-  { path, damage }: { path: string; damage: Damage },
-  { signal }: Context,
-): Promise<WithLog | undefined> {
-  if (isUpToDate(base)) return undefined;
-  const { rows, replay } = await replayMember(base, { view, pacer: new Pacer({ signal }) });
-  const where = { file: path };
-  if (base.damage) damage.add(findingOf(base.damage, 'lossy'));
-  for (const message of describeReplay(replay))
-    damage.add({ code: 'log.replay', severity: 'note', where, message });
-  if (base.loss !== undefined) damage.add({ code: 'log.tail', severity: 'lossy', where, message: base.loss });
-  return { rows, revision: replay.revision, entryCount: replay.to - replay.from };
+function readMemberRows(
+  { plan, damage, warnings, notes }: PlannedMember,
+  file: string,
+  { add }: Damage,
+): BackendView {
+  damage.forEach(add);
+  for (const message of [...warnings, ...notes])
+    add({ code: 'log.replay', severity: 'note', where: { file }, message });
+  return plan.rows;
 }

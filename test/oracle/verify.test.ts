@@ -9,9 +9,10 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { Pacer } from '../../src/base/work/pacer.ts';
 import type { StartReport } from '../../src/check/report.ts';
 import { verify } from '../../src/check/verify.ts';
-import { recognise } from '../../src/datadir/paths.ts';
-import { openBase } from '../../src/replay/base.ts';
 import { scratch } from '../support/scratch.ts';
+import { planMember } from '../../src/recovery/member-state.ts';
+import { openInput } from '../../src/input/input.ts';
+import { plainContext } from '../../src/context.ts';
 import { OracleError, VERSIONS, ask, runLoad, skipReason } from './etcd.ts';
 import type { EtcdServer, Version } from './etcd.ts';
 import { CHANGE_RECIPES } from './healthy-changes.ts';
@@ -139,9 +140,10 @@ async function judge(sample: Sample, folder: string): Promise<string[]> {
     counts.directories++;
     if (Number(report.facts['logCommit']) < Number(report.facts['consistentIndex']))
       counts.commitsBelowIndex++;
-    const base = await openBase(recognise(path, { walDir }), { pacer: new Pacer() });
-    base.close();
-    problems.push(...base.warnings.map((warning) => `${name}: ${warning}`));
+    using input = await openInput(path, { walDir }, plainContext());
+    using member = await planMember([input], {}, new Pacer());
+    problems.push(...member.damage.map(({ message }) => `${name}: ${message}`));
+    if (member.plan.base.kind !== 'database') problems.push(`${name}: the base is ${member.plan.base.kind}`);
   }
   if (sample.isSingle) problems.push(...(await compareStarts(sample, report.starts, folder)));
   return problems;

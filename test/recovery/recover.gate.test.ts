@@ -23,7 +23,6 @@ import { openInput } from '../../src/input/input.ts';
 import type { KnownLosses } from '../../src/recovery/recover-summary.ts';
 import { recover } from '../../src/commands/recover/command.ts';
 import { openRecovery } from '../../src/recovery/recover.ts';
-import { openBase } from '../../src/replay/base.ts';
 import { filesIn, unchangedTree } from '../check/directories.ts';
 import { commit } from '../check/writer.ts';
 import { mapDatabase } from '../fuzz/database-map.ts';
@@ -35,6 +34,7 @@ import { liveAt, versionsIn } from '../support/recovery-truth.ts';
 import { scratch } from '../support/scratch.ts';
 import { databasePath, SimulatedMember, walPath } from '../support/simulated-member.ts';
 import { compact, puts, swap } from '../support/workloads.ts';
+import { planMember } from '../../src/recovery/member-state.ts';
 
 const plan = (...inputs: string[]): Promise<GradedReport> => recoverGraded(inputs, {}, plainContext());
 
@@ -137,7 +137,8 @@ test('does not use the older meta page if the last commit contradicts a record t
   const dataDir = await member.directory({ database, firstIndex: 150 });
   assert.equal((await plan(dataDir)).verdict, 'PARTIAL');
   using input = await openInput(dataDir, {}, plainContext());
-  await assert.rejects(openBase(input.files, { pacer: new Pacer() }), { code: 'mvcc.tombstone' });
+  using planned = await planMember([input], {}, new Pacer());
+  assert.equal(planned.damage[0]?.code, 'mvcc.tombstone');
 });
 
 test('applies the entries behind a gap, and names their keys', async (t) => {

@@ -14,32 +14,17 @@ import { checkFacts, hashFacts } from '../../check/manifest-facts.ts';
 import type { VerifyReport } from '../../check/report.ts';
 import { listVerifyWarnings } from '../../check/verdict-text.ts';
 import { verify } from '../../check/verify.ts';
-import { CorruptError, ignoreDamage } from '../../errors.ts';
+import { CorruptError, ignoreDamage, ignoreDataError, isDataError } from '../../errors.ts';
 import { listSegments } from '../../format/wal/reader.ts';
 import type { Context } from '../../context.ts';
 import type { OpenedInput } from '../../input/input.ts';
-import {
-  BACKUP_PART_NAME,
-  type BundleCut,
-  type BundleDamage,
-  type BundleHash,
-  type BundleKind,
-  type BundlePart,
-  DAMAGE_MAX,
-  type Manifest,
-} from '../../input/manifest.ts';
+import { BACKUP_PART_NAME, type BundleCut, type BundleDamage, type BundleHash, type BundleKind, type BundlePart, DAMAGE_MAX, type Manifest } from '../../input/manifest.ts';
 import { listRenamedSegments } from '../../input/member-files.ts';
 import { existsLocally } from '../../input/operand.ts';
 import { findUnsupportedVersion } from '../../datadir/data-version.ts';
-import {
-  chooseMemberFiles,
-  type WalSummary,
-  summarizeWal,
-  listLaterSnaps,
-} from '../../datadir/needed-files.ts';
+import { chooseMemberFiles, listLaterSnaps, summarizeWal, type WalSummary } from '../../datadir/needed-files.ts';
 import { type InputPaths, recognise } from '../../datadir/paths.ts';
 import { readSchemaLeniently } from '../../datadir/schema-reader.ts';
-import { ignoreDataError, isDataError } from '../../replay/base.ts';
 import { type SchemaState, schemaVersionOf } from '../../store/schema/state.ts';
 import { hashkvCommand } from '../hashkv/command.ts';
 import { changedWhileRead } from '../../store/database.ts';

@@ -13,14 +13,9 @@ import { argument, sh } from '../../base/text/shell.ts';
 import { Pacer } from '../../base/work/pacer.ts';
 import type { EndpointOptions } from '../../client/with-client.ts';
 import { RefusedError, type ToolError, UsageError } from '../../errors.ts';
-import {
-  type ArchiveFile,
-  type ArchiveFormat,
-  type Write,
-  writeArchive,
-} from '../../format/archive/writer.ts';
+import { type ArchiveFile, type ArchiveFormat, type Write, writeArchive } from '../../format/archive/writer.ts';
 import type { Context } from '../../context.ts';
-import { openInput, type OpenedInput } from '../../input/input.ts';
+import { type OpenedInput, openInput } from '../../input/input.ts';
 import { linkLooseFiles } from '../../input/loose-files.ts';
 import { encodeManifest, type Manifest, MANIFEST_NAME } from '../../input/manifest.ts';
 import { DisplayNames } from '../../base/text/display-names.ts';
@@ -29,22 +24,17 @@ import { isInUse } from '../../datadir/assert-stopped.ts';
 import { toLocalPath } from '../../input/sources.ts';
 import { readMemberFingerprint } from '../../datadir/fingerprint.ts';
 import { memberAround } from '../../datadir/locate.ts';
-import { recognise, type InputPaths } from '../../datadir/paths.ts';
+import { type InputPaths, recognise } from '../../datadir/paths.ts';
 import { describeV2Keys } from '../../datadir/v2-data.ts';
-import { readUsableWal } from '../../datadir/wal-reading.ts';
+import { readWal, requireSegments } from '../../datadir/wal-reading.ts';
 import { assertAbsent, assertOutside } from '../../output/path.ts';
-import {
-  type BundleContents,
-  buildManifest,
-  type HashedPart,
-  type ManifestOptions,
-} from './build-manifest.ts';
 import { deliver, type Destination } from '../../output/delivery.ts';
 import { assertReadsBack, type ExpectedPart } from '../../output/read-back.ts';
 import { copyRunningMember, fetchDatabase } from '../../output/running-member.ts';
 import { changedWhileRead } from '../../store/database.ts';
 import { lockedByEtcd } from '../../base/fs/lock.ts';
 import { step } from '../../base/text/step.ts';
+import { buildManifest, type BundleContents, type HashedPart, type ManifestOptions } from './build-manifest.ts';
 
 /** File format of a bundle. The format `db.gz` holds only the database and has no manifest. */
 export type Container = ArchiveFormat;
@@ -221,7 +211,7 @@ async function assertNoV2Keys(
   context: Context,
 ): Promise<void> {
   if (memberDir === undefined) return;
-  const { wal } = await readUsableWal(walDir!, new Pacer({ signal: context.signal }));
+  const { wal } = await readWal(requireSegments(walDir!), 'check', new Pacer({ signal: context.signal }));
   const message = describeV2Keys({ name, snapDir: join(memberDir, 'snap'), wal }, context.log);
   if (message) throw new RefusedError('bundle.log', message, { hint: 'bundle it as .tar.gz' });
 }

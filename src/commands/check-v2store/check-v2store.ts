@@ -12,9 +12,9 @@ import type { Context } from '../../context.ts';
 import { openInput } from '../../input/input.ts';
 import { assertStopped } from '../../datadir/assert-stopped.ts';
 import { memberDatabasePath } from '../../datadir/paths.ts';
-import { readSegments } from '../../datadir/reader.ts';
 import { findV2Data } from '../../datadir/v2-data.ts';
 import type { RunOptions, Warned } from '../../ui/options.ts';
+import { readWal } from '../../datadir/wal-reading.ts';
 
 /** The options of `checkV2store`. */
 export interface CheckV2storeOptions extends RunOptions {
@@ -57,7 +57,7 @@ export async function checkV2store(
     });
   }
   assertStopped(memberDatabasePath(memberDir));
-  const wal = await readSegments(segments, pacer);
+  const { wal } = await readWal(segments, 'strict', pacer);
   const {
     snap,
     storePaths,

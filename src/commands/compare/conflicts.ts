@@ -8,7 +8,6 @@ import { detectDataVersion } from '../../datadir/data-version.ts';
 import type { EffectiveWal, EntryRange } from '../../datadir/effective-wal.ts';
 import { replayEntries } from '../../datadir/replay.ts';
 import { committedRecords } from '../../datadir/start.ts';
-import { readUsableWal } from '../../datadir/wal-reading.ts';
 import {
   ACCESS_BUCKETS,
   findConflictingKeys,
@@ -22,6 +21,7 @@ import { BoltView } from '../../store/backend/bolt-view.ts';
 import { Overlay } from '../../store/backend/overlay.ts';
 import type { Database } from '../../store/database.ts';
 import { schemaTraitsOf } from '../../store/schema/state.ts';
+import { readWal, requireSegments } from '../../datadir/wal-reading.ts';
 import type { ComparedMember, OpenMember, WalPosition } from './member.ts';
 
 export interface Conflict {
@@ -64,7 +64,7 @@ export async function findRelations(
     const pacer = new Pacer({ signal: context.signal });
     // The WAL of a running member can change between two reads.
     const isReadable = member.last !== undefined && !member.isRunning;
-    const wal = isReadable ? (await readUsableWal(files.walDir!, pacer)).wal : undefined;
+    const wal = isReadable ? (await readWal(requireSegments(files.walDir!), 'check', pacer)).wal : undefined;
     const current = { member, wal };
     for (const other of seen) {
       const pair: Conflict['members'] = [other.member, member];

@@ -16,7 +16,7 @@ import { listVoterIds } from '../../datadir/membership.ts';
 import { readFinalCluster } from '../../datadir/reader.ts';
 import { schemaOfBolt } from '../../datadir/schema-reader.ts';
 import { readSnapDirectory } from '../../datadir/snap-reader.ts';
-import { examineWal } from '../../datadir/wal-reading.ts';
+import { readWal } from '../../datadir/wal-reading.ts';
 import { assertHasRoot, changedWhileRead, type Database, openDatabase } from '../../store/database.ts';
 import { compactRevisionOf, readMarks } from '../../store/mvcc/marks.ts';
 import { EMPTY_STORE_REVISION, newestRevision } from '../../store/mvcc/newest-revision.ts';
@@ -105,7 +105,9 @@ export async function examineMember(input: OpenedInput): Promise<ComparedMember>
   const segments =
     facts.logEnd !== undefined && damageCount === 0 ? listSegments(files.walDir!).segments : [];
   const endLoss =
-    segments.length > 0 && !input.isLocked() ? (await examineWal(segments, pacer)).endLoss : undefined;
+    segments.length > 0 && !input.isLocked()
+      ? (await readWal(segments, 'salvage', pacer)).endLoss
+      : undefined;
   return {
     path,
     kind,

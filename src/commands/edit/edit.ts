@@ -28,16 +28,8 @@ import { readFinalCluster } from '../../datadir/reader.ts';
 import { schemaOfView } from '../../datadir/schema-reader.ts';
 import { describeV2Keys } from '../../datadir/v2-data.ts';
 import { auditResult } from '../../recovery/audit/audit.ts';
-import { claimedSource } from '../../recovery/claim.ts';
-import { InputFacts } from '../../recovery/facts.ts';
-import { type Base, openBase } from '../../replay/base.ts';
 import { groupByUncertainty } from '../../replay/losses.ts';
-import {
-  describeDisputed,
-  describeReplay,
-  DISPUTED_REMEDY,
-  replayMember,
-} from '../../replay/member-replay.ts';
+import { describeDisputed, DISPUTED_REMEDY } from '../../replay/member-replay.ts';
 import { Applier } from '../../store/apply/applier.ts';
 import { BoltView } from '../../store/backend/bolt-view.ts';
 import { GatheredLeaves } from '../../store/backend/gathered-leaves.ts';
@@ -47,23 +39,18 @@ import { hashKv } from '../../store/mvcc/hash.ts';
 import { MvccStore } from '../../store/mvcc/store.ts';
 import { BOLT_DRY_RUN, rewrite, viewSource } from '../../store/rewrite.ts';
 import { BUCKETS } from '../../store/schema/buckets.ts';
-import {
-  assertOriginKnown,
-  describeOriginDoubts,
-  encodeOrigin,
-  ORIGIN_KEY,
-  originOf,
-} from '../../store/schema/origin.ts';
+import { assertOriginKnown, describeOriginDoubts, encodeOrigin, ORIGIN_KEY, originOf } from '../../store/schema/origin.ts';
 import { OutputFile } from '../../output/file.ts';
 import { detectOutputForm } from '../../output/name.ts';
 import { describeLosses } from '../../recovery/recover-summary.ts';
 import { writeBackup } from '../../output/write-backup.ts';
 import { keyText } from '../../base/text/key-text.ts';
 import type { RunOptions, Warned } from '../../ui/options.ts';
-import { type ChangeOptions, readChanges } from './change-options.ts';
-import { type EditChanges, makeChanges } from './changes.ts';
 import { checkedSource } from '../../output/rewrite/checked-copy.ts';
 import { step } from '../../base/text/step.ts';
+import { planMember, type PlannedMember } from '../../recovery/member-state.ts';
+import { type ChangeOptions, readChanges } from './change-options.ts';
+import { type EditChanges, makeChanges } from './changes.ts';
 
 /** The options of `edit`. */
 export interface EditOptions extends RunOptions, ChangeOptions {
@@ -251,53 +238,52 @@ async function openBackup({ files, level }: OpenedInput, pacer: Pacer): Promise<
 }
 
 async function openMember(input: OpenedInput, { acceptLoss }: FileOptions, pacer: Pacer): Promise<Original> {
-  const base = await openBase(input.files, { pacer });
+  const member = await planMember([input], { keepTail: true }, pacer);
   try {
-    assertEditable(base, input);
-    const { rows, replay } = await replayMember(base, { keepTail: true, pacer });
-    const claim = { rows, source: claimedSource(base.kind, base.database.source.name), keepTail: true };
-    using facts = new InputFacts(pacer);
-    const audit = await auditResult(claim, [input], { facts, disk: input.context.disk });
+    assertEditable(member, input);
+    const { plan, facts, wal, database } = member;
+    const audit = await auditResult(plan.claim, [input], { facts, disk: input.context.disk });
+    const rows = new Overlay(plan.rows);
+    const schema = schemaOfView(new BoltView(database.source), database.path);
     const unproven = describeLosses({ ...audit, affected: groupByUncertainty(audit.keys) });
-    const members = (await readFinalCluster(base.schema, input.files, pacer))?.members ?? base.schema.members;
-    const former = base.schema.members.filter(({ id }) => members.every((member) => member.id !== id));
+    const members = (await readFinalCluster(schema, input.files, pacer))?.members ?? schema.members;
+    const former = schema.members.filter(({ id }) => members.every((other) => other.id !== id));
     for (const { id } of former) rows.delete('members', Buffer.from(formatId(id)));
     const v2 = describeV2Keys(
-      { name: input.name, snapDir: join(input.files.memberDir!, SNAP_DIRECTORY), wal: base.wal },
+      { name: input.name, snapDir: join(input.files.memberDir!, SNAP_DIRECTORY), wal },
       input.context.log,
     );
-    const isRemoved = members.every(({ id }) => id !== base.wal.reader.metadata?.nodeId);
+    const isRemoved = members.every(({ id }) => id !== wal.reader.metadata?.nodeId);
     const removal = `${input.name} is not a member of its cluster, so it lacks the later writes`;
-    const version = findUnsupportedVersion(base.schema, base.wal);
+    const version = findUnsupportedVersion(schema, wal);
     const unknownRules = version && `etcd ${version} wrote the WAL, and its rules are unknown`;
     if (!acceptLoss) {
       assertNoLoss('recover.loss', unknownRules, 'upgrade the cluster');
       assertNoLoss('v2store.custom-content', v2, 'move the keys to the v3 API');
-      assertNoLoss('recover.loss', describeDisputed(replay), DISPUTED_REMEDY);
+      assertNoLoss('recover.loss', plan.replay && describeDisputed(plan.replay), DISPUTED_REMEDY);
       assertNoLoss('recover.loss', isRemoved ? removal : undefined, 'edit a current member');
       assertNoLoss('recover.loss', unproven[0], 'recover all members with --keep-tail, and edit the result');
     }
     const losses = [...unproven, ...(isRemoved ? [removal] : [])];
     return {
       rows,
-      source: base.database.source,
-      newestPath: base.wal.segments.at(-1)!.path,
+      source: database.source,
+      newestPath: wal.segments.at(-1)!.path,
       losses,
-      notes: describeReplay(replay),
+      notes: [...member.warnings, ...member.notes],
       warnings: describePeers(members.length),
-      assertUnchanged: () => base.assertUnchanged(),
-      [Symbol.dispose]: () => base.close(),
+      assertUnchanged: () => member.assertUnchanged(),
+      [Symbol.dispose]: () => member[Symbol.dispose](),
     };
   } catch (error) {
-    base.close();
+    member[Symbol.dispose]();
     throw error;
   }
 }
 
-function assertEditable({ kind, loss, warnings, damage }: Base, { name, walDir }: OpenedInput): void {
-  // A member that was stopped while it installed the leader's database is not damaged.
-  if ((kind === 'database' || kind === 'received database') && loss === undefined) return;
-  throw new CorruptError(damage?.code ?? 'log.start', damage?.message ?? loss ?? warnings[0]!, {
+function assertEditable({ plan, damage: [damage] }: PlannedMember, { name, walDir }: OpenedInput): void {
+  if (!damage && plan.base.kind !== 'empty database' && plan.base.kind !== 'older meta page') return;
+  throw new CorruptError(damage?.code ?? 'log.start', damage?.message ?? `${name} has no usable database`, {
     where: damage?.where ?? { file: name },
     hint: step(
       'recover it, and edit the result',

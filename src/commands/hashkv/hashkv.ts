@@ -6,7 +6,6 @@ import { BoltFile } from '../../format/bolt/file.ts';
 import { checkMetas } from '../../format/bolt/meta.ts';
 import type { Context } from '../../context.ts';
 import { openInput, type OpenedInput } from '../../input/input.ts';
-import { openBase } from '../../replay/base.ts';
 import { GatheredLeaves } from '../../store/backend/gathered-leaves.ts';
 import { assertUnchanged, checkLostBuckets, openDatabase } from '../../store/database.ts';
 import { DigestCheck } from '../../store/digest-check.ts';
@@ -45,28 +44,21 @@ export async function hashkv(path: string, options: HashkvOptions, context: Cont
   return await (hasStoppedWal ? hashMember : hashDatabase)(input, options);
 }
 
-async function hashMember(
-  input: OpenedInput,
-  { rev = 0, onFinding = throwDamage }: HashkvOptions,
-): Promise<HashkvResult> {
+async function hashMember(input: OpenedInput, { rev = 0 }: HashkvOptions): Promise<HashkvResult> {
   const { name: path, context } = input;
-  // The replay module is imported here, because it is not needed to hash a single file.
-  const { describeReplay, isUpToDate, replayMember } = await import('../../replay/member-replay.ts');
+  // The planner is imported here, because it is not needed to hash a single file.
+  const { planMember } = await import('../../recovery/member-state.ts');
   const pacer = new Pacer({ signal: context.signal, progress: context.progress?.('hashing') });
-  using base = await openBase(input.files, { pacer });
-  using digest = new DigestCheck(base.database);
+  using member = await planMember([input], {}, pacer);
+  const { plan, database, damage, warnings, notes } = member;
   // The hash of a rebuilt state would hide that etcd serves other data.
-  if (base.damage) throw base.damage;
-  if (base.loss) throw new CorruptError('log.tail', base.loss);
-  const state = isUpToDate(base) ? undefined : await replayMember(base, { pacer });
-  for (const line of state ? describeReplay(state.replay) : [])
-    context.notice?.(`${path}: ${line}`, 'routine');
-  const leaves = state
-    ? new GatheredLeaves(state.rows, { name: path, buckets: BUCKETS })
-    : base.database.bolt;
+  damage.forEach(throwDamage);
+  for (const line of [...warnings, ...notes]) context.notice?.(`${path}: ${line}`, 'routine');
+  const leaves = plan.replay
+    ? new GatheredLeaves(plan.rows, { name: path, buckets: BUCKETS })
+    : database.bolt;
   const report = await hashKv(leaves, { revision: rev, pacer });
-  base.assertUnchanged();
-  await digest.report(onFinding, context.signal);
+  member.assertUnchanged();
   return report;
 }
 

@@ -12,7 +12,6 @@ import { encodeSnapFile, formatSnapName } from '../../format/snap/file.ts';
 import { encodeV2Store } from '../../format/snap/v2store.ts';
 import { SegmentWriter } from '../../format/wal/writer.ts';
 import type { EffectiveWal } from '../../datadir/effective-wal.ts';
-import { readSegments } from '../../datadir/reader.ts';
 import { committedRecords } from '../../datadir/start.ts';
 import type { Fix } from '../../datadir/upgrade-fix.ts';
 import { engineAt } from '../../store/backend/engine-name.ts';
@@ -21,6 +20,7 @@ import { editFile, fillWithCopy, readBackMismatch, verifyWrittenEdits } from '..
 import { type Edits } from '../../store/rewrite.ts';
 import { type MinorVersion, traitsOf } from '../../store/versions.ts';
 import { replacementOptions } from '../../output/rewrite/replacement.ts';
+import { readWal } from '../../datadir/wal-reading.ts';
 
 const SNAP_MODE = 0o644;
 
@@ -155,7 +155,7 @@ export async function stageSegment(
     }
     writer.close();
     const copy = { ...last, path: temporary, open: (): Source => openFile(temporary) };
-    const read = await readSegments([...segments.slice(0, -1), copy], pacer);
+    const { wal: read } = await readWal([...segments.slice(0, -1), copy], 'strict', pacer);
     const record = committedRecords(read).at(-1);
     const hasRecord = record?.index === fix.point.index && record.term === fix.point.term;
     if (!hasRecord || read.lastIndex !== log.lastIndex || read.reader.end!.verdict === 'torn')

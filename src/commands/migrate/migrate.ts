@@ -11,7 +11,7 @@ import { join } from 'node:path';
 import { closing } from '../../base/closing.ts';
 import { isLockedByOther, isSegmentLocked, type Lock, lockedByEtcd } from '../../base/fs/lock.ts';
 import { readFileIdentity } from '../../base/fs/open-file-holders.ts';
-import { commit, stagedList, type StagedFile } from '../../base/fs/staging.ts';
+import { commit, type StagedFile, stagedList } from '../../base/fs/staging.ts';
 import { argument, sh } from '../../base/text/shell.ts';
 import { Pacer } from '../../base/work/pacer.ts';
 import { restoreCommand } from '../../check/advice.ts';
@@ -26,12 +26,11 @@ import { type OpenedInput, openInput } from '../../input/input.ts';
 import { requireLocalPath } from '../../input/operand.ts';
 import type { EffectiveWal } from '../../datadir/effective-wal.ts';
 import { buildMemberState } from '../../datadir/member-state.ts';
-import { type MigrationPaths, readMember, readWal } from '../../datadir/reader.ts';
+import { type MigrationPaths, readMember } from '../../datadir/reader.ts';
 import { readDatabaseSchema } from '../../datadir/schema-reader.ts';
 import { readUsableSnaps } from '../../datadir/snap-reader.ts';
 import { obstaclesTo } from '../../datadir/upgrade.ts';
-import { readUsableWal } from '../../datadir/wal-reading.ts';
-import { ignoreDataError } from '../../replay/base.ts';
+import { missingCommitted, readWal, requireSegments, type WalReading } from '../../datadir/wal-reading.ts';
 import { engineAt } from '../../store/backend/engine-name.ts';
 import { openStoredRows } from '../../store/backend/stored-rows.ts';
 import { checkBucketsExist, openDatabase } from '../../store/database.ts';
@@ -39,19 +38,14 @@ import { BOLT_DRY_RUN, rewrite } from '../../store/rewrite.ts';
 import { detectSchema } from '../../store/schema/migrate.ts';
 import type { SchemaState } from '../../store/schema/state.ts';
 import { compareMinor, formatMinor, type MinorVersion, traitsOf } from '../../store/versions.ts';
-import { withVersionDoubt } from './doubt.ts';
-import { canEditInPlace, editInPlace, stageSegment, stageSnap } from './files.ts';
-import { type MigrationPlan, parseTarget, planAll } from './plan.ts';
 import { detectEngine } from '../../output/rewrite/engines.ts';
-import {
-  assertDatabase,
-  assertNoWriter,
-  lockDatabase,
-  assertNothingReceived,
-} from '../../output/rewrite/exclusive.ts';
+import { assertDatabase, assertNothingReceived, assertNoWriter, lockDatabase } from '../../output/rewrite/exclusive.ts';
 import { removeLeftovers } from '../../output/rewrite/replacement.ts';
 import type { Filled, RunOptions, Warned } from '../../ui/options.ts';
 import { step } from '../../base/text/step.ts';
+import { withVersionDoubt } from './doubt.ts';
+import { canEditInPlace, editInPlace, stageSegment, stageSnap } from './files.ts';
+import { type MigrationPlan, parseTarget, planAll } from './plan.ts';
 
 /** The options of `migrate`. */
 export interface MigrateOptions extends RunOptions {
@@ -207,11 +201,12 @@ async function migrateMember(job: Job, options: FilledOptions, context: Context)
   const { paths, schema, result, pacer, from, target } = job;
   const { fixClusterVersion: isFixing = false, force: isForced = false, walDir } = options;
   const dataDir = result.path;
-  const { wal, isComplete } = await scanOnce(paths.walDir, pacer);
+  const reading = await scanOnce(paths.walDir, pacer);
+  const { wal } = reading;
   const state = buildMemberState(schema, wal, readUsableSnaps(paths.snapDir, context.log));
   await assertMemberAgrees(job, wal, { isForced });
   const plan = planAll(state, wal, { from, target, isFixing, isForced, dataDir, walDir });
-  if (!isForced && !isComplete) await assertWalComplete(paths.walDir, pacer);
+  if (!isForced) assertWalComplete(reading, paths.walDir);
   result.storageVersions = plan.steps;
   result.found = plan.found.map(({ message }) => message);
   result.fixes = plan.fix?.changes ?? [];
@@ -243,17 +238,19 @@ async function migrateMember(job: Job, options: FilledOptions, context: Context)
 }
 
 /** Reads an intact WAL once. Any other is read again as a server would, which throws the damage that stops a server. */
-async function scanOnce(walDir: string, pacer: Pacer): Promise<{ wal: EffectiveWal; isComplete: boolean }> {
-  const usable = await readUsableWal(walDir, pacer).catch(ignoreDataError);
-  if (usable && !usable.olderDamage && usable.loss === undefined && usable.wal.reader.end!.intactAfter === 0)
-    return { wal: usable.wal, isComplete: true };
-  return { wal: await readWal(walDir, pacer), isComplete: false };
+async function scanOnce(walDir: string, pacer: Pacer): Promise<WalReading> {
+  const segments = requireSegments(walDir);
+  const reading = await readWal(segments, 'check', pacer);
+  const isIntact = !reading.isDamaged && reading.wal.reader.end!.intactAfter === 0;
+  return isIntact ? reading : { ...reading, wal: (await readWal(segments, 'strict', pacer)).wal };
 }
 
-/** Throws if the WAL has lost entries at its end. etcd would start without them, and a fix would hide the loss. */
-async function assertWalComplete(walDir: string, pacer: Pacer): Promise<void> {
-  const { loss } = await readUsableWal(walDir, pacer);
+/** Throws if the WAL is damaged or has lost entries at its end. etcd would start without them, and a fix would hide the loss. */
+function assertWalComplete({ wal, findings }: WalReading, walDir: string): void {
+  const torn = findings.find((finding) => finding.code === 'wal.torn' && finding.severity !== 'note');
+  const loss = torn?.message ?? missingCommitted(wal);
   if (loss !== undefined) throw new CorruptError('log.tail', loss, { where: { file: walDir } });
+  findings.forEach(throwDamage);
 }
 
 /** Throws the damage that a copy of the database would find. */

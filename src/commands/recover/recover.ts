@@ -1,6 +1,5 @@
 /** `recover`: runs a recovery, and turns its report into plain data. */
 import type { Context } from '../../context.ts';
-import type { RecoveryBaseKind } from '../../recovery/bases.ts';
 import { describeVerdict, type InputHistory, verdictJson } from '../../recovery/recover-summary.ts';
 import { recover } from '../../recovery/recover.ts';
 import type { AffectedKey, LossKind, SourceCount, Uncertainty } from '../../replay/losses.ts';
@@ -10,6 +9,7 @@ import { type OriginJson, originJson } from '../../store/schema/origin.ts';
 import type { Version } from '../../store/versions.ts';
 import type { RunOptions } from '../../ui/options.ts';
 import { readUntil } from '../../ui/until.ts';
+import type { RecoveryBaseKind } from '../../recovery/claim.ts';
 
 /** The options of `recover`. */
 export interface RecoverOptions extends RunOptions {

@@ -10,13 +10,15 @@ import type { V2Store } from '../../format/snap/v2store.ts';
 import type { Context } from '../../context.ts';
 import { openDamagedInput } from '../../input/damaged-input.ts';
 import type { OpenedInput } from '../../input/input.ts';
-import { readFinalCluster, readWal } from '../../datadir/reader.ts';
+import { readFinalCluster } from '../../datadir/reader.ts';
 import { listUnstarted } from '../../datadir/membership.ts';
 import { readDatabaseSchema } from '../../datadir/schema-reader.ts';
-import { ignoreDataError, isDataError } from '../../replay/base.ts';
 import { decodeSchema, type SchemaState } from '../../store/schema/state.ts';
 import { TRAITS } from '../../store/versions.ts';
 import { readMemberSummary } from '../../datadir/summary.ts';
+import { readWal, requireSegments } from '../../datadir/wal-reading.ts';
+import type { EffectiveWal } from '../../datadir/effective-wal.ts';
+import { ignoreDataError, isDataError } from '../../errors.ts';
 import type { SnapshotFacts } from './source.ts';
 
 export interface OldMembers {
@@ -58,9 +60,7 @@ export async function readOldMembers(paths: readonly OldPaths[], context: Contex
     using input = await openDamagedInput(path, { walDir }, context);
     if (input.kind === 'backup') continue;
     const schema = schemaOrEmpty(input.files.database);
-    const wal =
-      input.files.walDir &&
-      (await readWal(input.files.walDir, new Pacer({ signal: context.signal })).catch(ignoreDataError));
+    const wal = await readIntactWal(input).catch(ignoreDataError);
     // A change of the members that is not known to be committed needs the operator's review.
     const cluster =
       wal && (await readDirectoryCluster(input, Math.max(wal.commit, schema.consistentIndex ?? 0)));
@@ -157,3 +157,8 @@ export function listLeftOut(
 
 export const withoutMembers = (members: readonly Member[], omitted: readonly Member[]): Member[] =>
   members.filter(({ id }) => omitted.every((other) => other.id !== id));
+
+async function readIntactWal({ files: { walDir }, context }: OpenedInput): Promise<EffectiveWal | undefined> {
+  if (walDir === undefined) return undefined;
+  return (await readWal(requireSegments(walDir), 'strict', new Pacer({ signal: context.signal }))).wal;
+}

@@ -1,14 +1,12 @@
 /** The text of `snapshot save`. */
 import { humanizeBytes, plural } from '../../base/text/humanize.ts';
 import { describeAssumption } from '../../recovery/recover-summary.ts';
-import { BASE_NAMES } from '../../replay/member-replay.ts';
 import { labeledLine as line, tookLine, wrapped } from '../../ui/print/text.ts';
+import { BASE_NAMES } from '../../recovery/member-state.ts';
 import type { SaveReplay, SaveResult } from './types.ts';
 
 /** Maximum number of rejected requests printed. The rest are only counted. */
 const SHOWN_REJECTIONS = 10;
-
-const BASES = { ...BASE_NAMES, backup: 'a backup', 'salvaged records': 'the salvaged records' };
 
 export function saveText(result: SaveResult, { verbose }: { verbose: boolean }): string {
   const source = result.replay ? memberLines(result, result.replay, verbose) : serverLines(result);
@@ -39,7 +37,10 @@ function memberLines(result: SaveResult, replay: SaveReplay, verbose: boolean): 
   const { baseIndex, appliedIndex, lastIndex, rejected } = replay;
   let text = wrapped('', `saved ${result.path} as ${result.output}: ${replay.summary}`, 2);
   for (const warning of result.warnings) text += line('warning', warning);
-  text += line('base', `${BASES[replay.baseKind]}, at entry ${baseIndex}, revision ${replay.baseRevision}`);
+  text += line(
+    'base',
+    `${BASE_NAMES[replay.baseKind]}, at entry ${baseIndex}, revision ${replay.baseRevision}`,
+  );
   const requests = replay.requests.map(({ kind, entryCount }) => `${entryCount} ${kind}`).join(', ');
   const entries = `entries ${baseIndex + 1} to ${appliedIndex}${verbose ? `: ${requests}` : ''}`;
   text += line('WAL', appliedIndex > baseIndex ? entries : 'nothing to add');

@@ -2,13 +2,11 @@
  * `snapshot save` from the directory of a stopped member: writes a backup of the database with the WAL applied. A
  * plain copy of `member/snap/db` loses the last acknowledged writes.
  */
-import { Pacer } from '../../base/work/pacer.ts';
 import { RefusedError, type ToolError, UsageError } from '../../errors.ts';
 import type { Context } from '../../context.ts';
-import { type OpenedInput, openInput } from '../../input/input.ts';
+import { openInput } from '../../input/input.ts';
 import { runningMember } from '../../datadir/assert-stopped.ts';
 import { describePeers } from '../../datadir/membership.ts';
-import { isDataError, openBase } from '../../replay/base.ts';
 import { DISPUTED_REMEDY } from '../../replay/member-replay.ts';
 import { OutputFile } from '../../output/file.ts';
 import {
@@ -45,15 +43,12 @@ export async function saveSnapshot(
   }
   const file = new OutputFile(output, { inputs: [dataDir, files.walDir] }, context);
   if (input.isLocked()) throw runningMember(files.database);
-  const refusal = options.acceptLoss ? undefined : (known: KnownLosses) => lossError(known, dataDir);
-  using recovery = await openRecovery([input], { ...options, refusal }, context).catch(
-    async (error: unknown) => {
-      if (!isDamage(error) || options.acceptLoss) throw error;
-      const damage = await findDamage(input, options);
-      // A missing file alone does not tell the operator that anything can be saved.
-      const isLessUseful = error.code === 'recover.loss' && damage?.code === 'io.not-found';
-      throw damage && !isLessUseful ? damage : error;
-    },
+  const refusal = (known: KnownLosses, obstacle: ToolError | undefined): ToolError =>
+    obstacle ?? lossError(known, dataDir);
+  using recovery = await openRecovery(
+    [input],
+    { ...options, refusal: options.acceptLoss ? undefined : refusal },
+    context,
   );
   const { report } = recovery;
   const written = await file.write(async (staged) => {
@@ -99,25 +94,6 @@ function summarizeReplay({ report, lastIndex }: Awaited<ReturnType<typeof openRe
     limits: [...report.limits],
     unconfirmedValueCount: report.uncoveredCount ?? null,
   };
-}
-
-/** Returns whether the files themselves prevent the replay. */
-function isDamage(error: unknown): error is ToolError {
-  return isDataError(error) && error.code !== 'agreement.cluster' && error.code !== 'backup.changing';
-}
-
-/** Returns the error that any other command reports for the directory, so that damage has one code and exit status. */
-async function findDamage(
-  { files, context }: OpenedInput,
-  { ignoreClusterId }: Pick<SaveOptions, 'ignoreClusterId'>,
-): Promise<ToolError | undefined> {
-  try {
-    (await openBase(files, { ignoreClusterId, pacer: new Pacer({ signal: context.signal }) })).close();
-    return undefined;
-  } catch (error) {
-    if (!isDamage(error)) throw error;
-    return error;
-  }
 }
 
 function lossError(judged: KnownLosses, dataDir: string): RefusedError {

@@ -22,6 +22,8 @@ const FIRST_KEY = new Uint8Array(0);
 export interface TreeRow {
   key: Uint8Array;
   value: Uint8Array;
+  /** Byte offset of the value in the file. */
+  at: number;
 }
 
 interface Place {
@@ -136,7 +138,10 @@ function* rowsOf(leaves: Iterable<Page>, from?: Uint8Array, to?: Uint8Array): Ge
     const start = isFirst && from ? leaf.lowerBound(from) : 0;
     const isLast = to !== undefined && leaf.count > 0 && leaf.compareKey(leaf.count - 1, to) >= 0;
     const end = isLast ? leaf.lowerBound(to) : leaf.count;
-    for (let i = start; i < end; i++) yield { key: leaf.key(i), value: leaf.value(i) };
+    for (let i = start; i < end; i++) {
+      const key = leaf.key(i);
+      yield { key, value: leaf.value(i), at: leaf.fileOffset(leaf.keyStart(i) + key.length) };
+    }
     if (isLast) return;
     isFirst = false;
   }

@@ -20,6 +20,7 @@ import { listUnstarted } from '../../datadir/membership.ts';
 import type { PlacedState } from '../../replay/comparison.ts';
 import { distinct, type Loss, namedKeys } from '../../replay/losses.ts';
 import { type SchemaState, schemaTraitsOf } from '../../store/schema/state.ts';
+import { describeMissingEntry } from '../../datadir/wal-reading.ts';
 import {
   ALL_ENTRIES,
   type AuditCase,
@@ -376,27 +377,21 @@ function findTail(
   return loss;
 }
 
-/** Returns the last entry up to which the WALs continue `index` without a gap. */
-export function lastWithoutGap(wals: readonly ScannedWal[], index: number): number {
-  const spans = wals.flatMap(({ wal }) => wal.spans()).sort((a, b) => a.firstIndex - b.firstIndex);
-  return spans.reduce((at, span) => (span.firstIndex <= at + 1 ? Math.max(at, span.lastIndex) : at), index);
-}
-
 /** Returns a sentence if an entry after the result must have existed, but no WAL holds it. */
 function findGap(wals: readonly ScannedWal[], audit: AuditCase): string | undefined {
-  const reach = lastWithoutGap(wals, audit.result.index);
-  const last = Math.max(
-    ...wals.flatMap(({ wal }) => [wal.lastIndex, wal.commit, wal.segments.at(-1)!.index - 1]),
-    lastSnapIndex(wals, audit),
+  const place = { index: audit.result.index, snapIndex: lastSnapIndex(wals, audit) };
+  const missing = describeMissingEntry(
+    wals.map(({ wal }) => wal),
+    place,
   );
-  if (last > reach) return `entry ${reach + 1} is missing, and the cluster has reached entry ${last}`;
+  if (missing) return missing;
   // A hard state behind damage can commit entries that have replaced the readable ones.
   const committed = lastCommittedWithoutGap(wals, audit.result.index);
   const ahead = wals.find(({ wal }) => wal.commit > committed);
   return ahead && `${ahead.name} has committed entry ${committed + 1}, but that entry may be unreadable`;
 }
 
-/** Like {@link lastWithoutGap}, for the entries that a hard state certainly refers to. */
+/** Returns the last entry that follows `index` without a gap, and that a hard state certainly refers to. */
 function lastCommittedWithoutGap(wals: readonly ScannedWal[], index: number): number {
   const states = wals.flatMap(({ wal }) => wal.reader.state ?? []);
   const provenCommit = (span: EntrySpan): number =>

@@ -22,7 +22,7 @@ import {
 import type { EffectiveWal } from '../../datadir/effective-wal.ts';
 import { schemaOfBolt } from '../../datadir/schema-reader.ts';
 import { readSnapDirectory } from '../../datadir/snap-reader.ts';
-import type { ExaminedWal } from '../../datadir/wal-reading.ts';
+import type { WalReading } from '../../datadir/wal-reading.ts';
 import { endsBeforeCompaction, type LastPosition } from '../../replay/last-position.ts';
 import { hasStaleRoot } from '../../replay/stale-root.ts';
 import { holdsSecondDatabase, readFileParts } from '../../store/file-parts.ts';
@@ -41,7 +41,7 @@ export interface ScannedMember {
   wal?: ScannedWal;
 }
 
-export interface ScannedWal extends ExaminedWal {
+export interface ScannedWal extends WalReading {
   name: string;
   member: ScannedMember | undefined;
 }
@@ -76,7 +76,7 @@ export class Scans {
   readonly members: ScannedMember[] = [];
   readonly wals: ScannedWal[] = [];
   /** Segments that etcd or an operator has set aside, each on its own. */
-  readonly renamed: Array<ExaminedWal & { name: string }> = [];
+  readonly renamed: Array<WalReading & { name: string }> = [];
   readonly databases: ScannedDatabase[] = [];
   /** The databases that lie in a member's directory without being a part of it, by path. */
   readonly unused = new Map<string, LastPosition>();

@@ -9,8 +9,8 @@ import type { EffectiveWal } from '../../datadir/effective-wal.ts';
 import { readSnapDirectory } from '../../datadir/snap-reader.ts';
 import { describeV2Keys } from '../../datadir/v2-data.ts';
 import { TRAITS } from '../../store/versions.ts';
+import { lastWithoutGap } from '../../datadir/wal-reading.ts';
 import { type AuditCase, reportLoss, type LossOrLimit } from './case.ts';
-import { lastWithoutGap } from './end.ts';
 import type { Scans } from './scans.ts';
 
 export function* auditV2Keys({ scans, result }: AuditCase): Iterable<LossOrLimit> {
@@ -31,7 +31,12 @@ export function* auditV2Keys({ scans, result }: AuditCase): Iterable<LossOrLimit
 function showsV2Store({ members, wals }: Scans, upTo: number): boolean {
   const snaps = members.flatMap(({ snapDir }) => readSnapDirectory(snapDir).snaps);
   const start = Math.max(0, ...snaps.map(({ store, index }) => (store ? index : 0)));
-  return lastWithoutGap(wals, start) >= Math.min(upTo, Math.max(...wals.map(({ wal }) => wal.lastIndex)));
+  return (
+    lastWithoutGap(
+      wals.map(({ wal }) => wal),
+      start,
+    ) >= Math.min(upTo, Math.max(...wals.map(({ wal }) => wal.lastIndex)))
+  );
 }
 
 function findV2Keys({

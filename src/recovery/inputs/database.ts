@@ -2,7 +2,7 @@
 import { fstatSync } from 'node:fs';
 import type { FileSource, Source } from '../../base/fs/source.ts';
 import type { Pacer } from '../../base/work/pacer.ts';
-import { affectedBy, CorruptError, ignoreDamage, type ToolError } from '../../errors.ts';
+import { affectedBy, CorruptError, type Finding, ignoreDamage, type ToolError } from '../../errors.ts';
 import { withOlderMeta } from '../../format/bolt/meta.ts';
 import { kindOfPath } from '../../format/datadir.ts';
 import { endsBeforeCompaction } from '../../replay/last-position.ts';
@@ -38,6 +38,8 @@ export class InputDatabase {
   digest: 'good' | 'wrong' | 'absent' = 'absent';
   /** The first damage in the live tree. It is set by {@link check}, and by a comparison with other inputs. */
   damage: ToolError | undefined;
+  /** The first finding of the comparison of the live tree with a WAL. The WAL may be the one at fault. */
+  walMisfit: Finding | undefined;
   /** The `latin1` keys in which a tree contradicts a WAL or itself. */
   readonly contradictedKeys = new Set<string>();
   /** Whether it is a backup whose last entry only seems to be in a WAL: a restore or a later leader has used the index again. */
@@ -176,6 +178,7 @@ export class InputDatabase {
   forgetComparisons(): void {
     if (this.digest !== 'good') return;
     this.damage = undefined;
+    this.walMisfit = undefined;
     this.contradictedKeys.clear();
     this.isOffWal = false;
   }

@@ -11,11 +11,15 @@ import {
   isCertainSpan,
   type WalEntry,
 } from '../../datadir/effective-wal.ts';
+import type { Finding } from '../../errors.ts';
 
 /** The WAL of one member. */
 export interface InputWal {
   path: string;
   wal: EffectiveWal;
+  /** The first damage, and the reason why entries may be missing at the end. */
+  damage?: Finding | undefined;
+  endLoss?: string | undefined;
 }
 
 /** The last entry that a state has applied. etcd 3.4 does not store its term. */

@@ -8,12 +8,10 @@ import type { Source } from '../../base/fs/source.ts';
 import { makeTemporaryDirectory } from '../../base/fs/temporary-directory.ts';
 import { Pacer } from '../../base/work/pacer.ts';
 import { checkSize } from '../../check/database.ts';
-import { UsageError, throwDamage } from '../../errors.ts';
+import { throwDamage, UsageError } from '../../errors.ts';
 import { plainContext } from '../../context.ts';
-import { openInput, type OpenedInput } from '../../input/input.ts';
+import { type OpenedInput, openInput } from '../../input/input.ts';
 import { readWalOwner } from '../../datadir/identity.ts';
-import { assertUndamaged, type Base, openBase } from '../../replay/base.ts';
-import { describeReplay, replayMember } from '../../replay/member-replay.ts';
 import { type ResolvedUntil, resolveInMember, type Until } from '../../replay/until.ts';
 import { Applier } from '../../store/apply/applier.ts';
 import type { Backend, BackendView } from '../../store/backend/backend.ts';
@@ -38,6 +36,8 @@ import { storageVersionOf } from '../versions.ts';
 import { lockedByEtcd } from '../../base/fs/lock.ts';
 import { step } from '../../base/text/step.ts';
 import { sh } from '../../base/text/shell.ts';
+import { assertUndamaged } from '../../check/undamaged.ts';
+import { assertExact, planMember, type PlannedMember } from '../../recovery/member-state.ts';
 import { MountBackend } from './mount-backend.ts';
 import { MountCore } from './mount-core.ts';
 
@@ -53,8 +53,8 @@ export interface Mountable {
   input: OpenedInput;
   /** The open database. Closing the database also disposes of `input`. */
   database: Database<Source>;
-  /** The state that the WAL is applied to. Undefined if the input is a single file. */
-  base: Base | undefined;
+  /** Undefined if the input is a single file. */
+  member: PlannedMember | undefined;
 }
 
 /** Checks the whole input. Throws `CorruptError` if it is damaged, and `lock.held` if etcd is running on it. */
@@ -69,20 +69,24 @@ export async function openMountable(
     plainContext({ log, disk, signal, notice, identities, networkTimeoutMs }),
   );
   const pacer = new Pacer({ signal });
+  let member: PlannedMember | undefined;
   try {
     assertStopped(input);
     input.assertSound();
     for (const { message, code } of input.damage) log.warn({ path, code }, message);
-    const { ignoreClusterId } = config;
-    const base =
-      input.files.walDir === undefined ? undefined : await openBase(input.files, { ignoreClusterId, pacer });
-    const database = base?.database ?? (await openUndamaged(input.path, pacer));
+    const { ignoreClusterId, emulate: targetVersion } = config;
+    if (input.files.walDir !== undefined) {
+      member = await planMember([input], { ignoreClusterId, targetVersion }, pacer);
+      assertExact(member);
+    }
+    const database = member?.database ?? (await openUndamaged(input.path, pacer));
     const close = (): void => {
-      (base ?? database).close();
+      (member ?? database)[Symbol.dispose]();
       input[Symbol.dispose]();
     };
-    return { input, database: { ...database, close }, base };
+    return { input, database: { ...database, close }, member };
   } catch (error) {
+    member?.[Symbol.dispose]();
     input[Symbol.dispose]();
     throw input.withDisplayPaths(error);
   }
@@ -131,19 +135,17 @@ async function mount(
 ): Promise<ServerTarget> {
   const { target, config, stats } = options;
   const { log, signal } = context;
-  const { input, database, base } = mountable;
+  const { input, database, member } = mountable;
   const pacer = new Pacer({ signal });
   const began = performance.now();
-  const state = base && (await replayMember(base, { targetVersion: config.emulate, pacer }));
-  for (const line of state ? describeReplay(state.replay) : [])
-    log[state?.replay.warnings.includes(line) ? 'warn' : 'info'](
-      { path: target.path },
-      input.withDisplayPaths(line),
-    );
-  const last = state?.rows ?? new BoltView(database.source);
-  const segments = base?.wal.segments ?? [];
+  const { damage = [], warnings = [], notes = [] } = member ?? {};
+  for (const line of [...damage.map(({ message }) => message), ...warnings])
+    log.warn({ path: target.path }, input.withDisplayPaths(line));
+  for (const line of notes) log.info({ path: target.path }, line);
+  const last = member?.plan.rows ?? new BoltView(database.source);
+  const segments = member?.wal.segments ?? [];
   const hasTerm = last.get('meta', TERM) !== undefined;
-  const point = target.until ? await findUntil(target.until, last, base, pacer) : undefined;
+  const point = target.until ? await findUntil(target.until, last, member, pacer) : undefined;
   if (point) log.info({ path: target.path }, `serving ${point.message}`);
   const revision = point?.revision ?? target.revision;
   const shown = revision === undefined ? last : new AtRevision(last, revision);
@@ -161,7 +163,7 @@ async function mount(
       disk: context.disk,
       database,
       rows,
-      isFileWhole: !base && shown === last && !scratch,
+      isFileWhole: !member && shown === last && !scratch,
       scratch: scratch?.upper,
       close: async () => scratch?.close(),
     });
@@ -199,14 +201,14 @@ async function mount(
 function findUntil(
   until: Until,
   rows: BackendView,
-  base: Base | undefined,
+  member: PlannedMember | undefined,
   pacer: Pacer,
 ): Promise<ResolvedUntil> {
   const { compactRevision, revision } = new MvccStore(new Overlay(rows));
   return resolveInMember(
     until,
     { rows, revision: findNewestRevision(rows, revision), compactRevision, pacer },
-    { wal: base?.wal, path: 'DATA-DIR' },
+    { wal: member?.wal, path: 'DATA-DIR' },
   );
 }
 

@@ -22,7 +22,6 @@ import { hashkv } from '../../src/commands/hashkv/hashkv.ts';
 import { recover } from '../../src/recovery/recover.ts';
 import { restoreSnapshot } from '../../src/commands/restore/restore.ts';
 import { type SavedMember, saveSnapshot } from '../../src/commands/save/stopped-member.ts';
-import type { BaseKind } from '../../src/replay/base.ts';
 import { RecordView } from '../../src/store/mvcc/record.ts';
 import { snapFile, unchangedTree } from '../check/directories.ts';
 import { put } from '../store/apply/state-machine.ts';
@@ -323,7 +322,7 @@ test('the planner of recover chooses the same base for one member', async (t) =>
   member.apply(put('after'));
   const receiving = await member.directory({ database: older, firstIndex: 33 });
   writeFileSync(join(dirname(databasePath(receiving)), receivedName(32)), newer);
-  const directories: Record<BaseKind, string> = {
+  const directories: Record<string, string> = {
     database: await member.directory({ database: older }),
     'older meta page': await member.directory({ database: rootless, firstIndex: 20 }),
     'received database': receiving,
