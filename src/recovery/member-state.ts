@@ -15,7 +15,7 @@ import { detectDataVersion } from '../datadir/data-version.ts';
 import type { EffectiveWal } from '../datadir/effective-wal.ts';
 import { schemaOfView } from '../datadir/schema-reader.ts';
 import { describeMissingEntry, requireSegments } from '../datadir/wal-reading.ts';
-import { describeAmbiguous } from '../replay/member-replay.ts';
+import { describeAmbiguous } from '../replay/uncertain-requests.ts';
 import { type Database, databaseIn } from '../store/database.ts';
 import { emptyDatabase } from '../store/empty-database.ts';
 import { describeUnused } from '../store/schema/origin.ts';

@@ -6,7 +6,7 @@ import { realDisk } from '../../src/base/fs/disk.ts';
 import { ToolError } from '../../src/errors.ts';
 import { plainContext } from '../../src/context.ts';
 import { hashkv } from '../../src/commands/hashkv/hashkv.ts';
-import { readState } from '../../src/replay/state.ts';
+import { readState } from '../../src/recovery/state.ts';
 import type { Until } from '../../src/replay/until.ts';
 import { grant } from '../store/apply/state-machine.ts';
 import { readFixture, unpacked } from '../support/fixtures.ts';

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { Pacer } from '../../src/base/work/pacer.ts';
 import { plainContext } from '../../src/context.ts';
 import { findDeletion, type Deletion } from '../../src/replay/deletion.ts';
-import { readState } from '../../src/replay/state.ts';
+import { readState } from '../../src/recovery/state.ts';
 import { readFixture } from '../support/fixtures.ts';
 import { kubernetesDatabase } from '../support/kubernetes.ts';
 

@@ -10,7 +10,7 @@ import { throwDamage } from '../../errors.ts';
 import { type KeyValue, keyValue } from '../../format/proto/mvccpb.ts';
 import { rangeRequest } from '../../format/proto/rpcpb.ts';
 import type { Context } from '../../context.ts';
-import { readState } from '../../replay/state.ts';
+import { readState } from '../../recovery/state.ts';
 import { KeyDirectory } from '../../store/mvcc/key-directory.ts';
 
 export interface KeyHash {

@@ -29,7 +29,7 @@ import { schemaOfView } from '../../datadir/schema-reader.ts';
 import { describeV2Keys } from '../../datadir/v2-data.ts';
 import { auditResult } from '../../recovery/audit/audit.ts';
 import { groupByUncertainty } from '../../replay/losses.ts';
-import { describeDisputed, DISPUTED_REMEDY } from '../../replay/member-replay.ts';
+import { describeDisputed, DISPUTED_REMEDY } from '../../replay/uncertain-requests.ts';
 import { Applier } from '../../store/apply/applier.ts';
 import { BoltView } from '../../store/backend/bolt-view.ts';
 import { GatheredLeaves } from '../../store/backend/gathered-leaves.ts';

@@ -16,7 +16,7 @@ import { COMPARE_RESULT, COMPARE_TARGET } from '../../format/proto/rpcpb.ts';
 import { checkSize } from '../../check/database.ts';
 import type { Context } from '../../context.ts';
 import { REPLACED_LEASE_TTL } from '../../recovery/salvage/small-buckets.ts';
-import { readState } from '../../replay/state.ts';
+import { readState } from '../../recovery/state.ts';
 import { leaseKey } from '../../store/apply/leases.ts';
 import type { ScanRange } from '../../store/backend/backend.ts';
 import { KeyDirectory } from '../../store/mvcc/key-directory.ts';

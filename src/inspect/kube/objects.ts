@@ -11,8 +11,8 @@ import {
   registryRoot,
 } from '../../format/kube/registry.ts';
 import { decodeKubeValue, type KubeValue } from '../../format/kube/value.ts';
-import { findRegistryPrefix } from '../../replay/api-servers.ts';
-import { readState, type State, type StateOptions } from '../../replay/state.ts';
+import { findRegistryPrefix } from '../api-servers.ts';
+import { readState, type State, type StateOptions } from '../../recovery/state.ts';
 import { KeyDirectory, type KeyEntry } from '../../store/mvcc/key-directory.ts';
 import { explainUnreadable, UNREADABLE_HINTS } from './unreadable.ts';
 

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Pacer } from '../../src/base/work/pacer.ts';
 import { plainContext } from '../../src/context.ts';
-import { findRegistryPrefix } from '../../src/replay/api-servers.ts';
+import { findRegistryPrefix } from '../../src/inspect/api-servers.ts';
 import { KeyDirectory } from '../../src/store/mvcc/key-directory.ts';
 import { deletion, type Pair, put, text } from '../store/database-builder.ts';
 

@@ -44,9 +44,9 @@ import { decodeMark, FINISHED_KEY, SCHEDULED_KEY } from '../store/mvcc/marks.ts'
 import { EMPTY_STORE_REVISION, lastRecordRevision } from '../store/mvcc/newest-revision.ts';
 import { encodeRevision } from '../store/mvcc/record.ts';
 import { ORIGIN_KEY, originOf } from '../store/schema/origin.ts';
-import { type PlannedMember } from '../recovery/member-state.ts';
-import { LenientView } from './lenient-view.ts';
-import type { Until } from './until.ts';
+import { type PlannedMember } from './member-state.ts';
+import { LenientView } from '../replay/lenient-view.ts';
+import type { Until } from '../replay/until.ts';
 
 export interface StateOptions extends Pick<InputOptions, 'takesNewest'> {
   /** The words that name `revision` in a hint. Defaults to `--rev`. */
@@ -240,7 +240,7 @@ function hasDigest({ kind, database: path }: InputPaths): boolean {
 /** Plans the state of a stopped member. If it has a database but no state, reports the reason to `damage` and returns undefined. */
 async function tryMember(input: OpenedInput, damage: Damage): Promise<PlannedMember | undefined> {
   // A single file needs no planner, so it is loaded only here.
-  const { planMember } = await import('../recovery/member-state.ts');
+  const { planMember } = await import('./member-state.ts');
   try {
     return await planMember([input], {}, new Pacer({ signal: input.context.signal }));
   } catch (error) {
@@ -323,7 +323,7 @@ async function openState(
   const rows =
     encryptionConfig === undefined
       ? stored
-      : (await import('./decrypted-view.ts')).decryptedView(stored, encryptionConfig, damage.add);
+      : (await import('../replay/decrypted-view.ts')).decryptedView(stored, encryptionConfig, damage.add);
   const compactRevision = Math.max(
     ...[SCHEDULED_KEY, FINISHED_KEY].map((key) => readMark(rows, key, damage)),
   );
@@ -347,7 +347,7 @@ async function openState(
   const point =
     until &&
     (await (
-      await import('./until.ts')
+      await import('../replay/until.ts')
     ).resolveInMember(
       until,
       { rows: stored, revision: current, compactRevision, pacer },

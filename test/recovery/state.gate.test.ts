@@ -8,7 +8,7 @@ import { Pacer } from '../../src/base/work/pacer.ts';
 import { CorruptError, type Finding } from '../../src/errors.ts';
 import { BoltFile } from '../../src/format/bolt/file.ts';
 import { plainContext } from '../../src/context.ts';
-import { readState, type State, type StateOptions } from '../../src/replay/state.ts';
+import { readState, type State, type StateOptions } from '../../src/recovery/state.ts';
 import { KeyDirectory } from '../../src/store/mvcc/key-directory.ts';
 import { fixture, memberDir, readFixture, unpacked, VERSIONS } from '../support/fixtures.ts';
 import { scratch } from '../support/scratch.ts';
