@@ -24,7 +24,7 @@ import { InputFacts } from './facts.ts';
 import { RecoveryInputs } from './inputs/inputs.ts';
 import { planRecovery, type RecoveryOptions, type RecoveryPlan } from './plan.ts';
 
-export interface PlannedMember extends Disposable {
+export interface MemberPlan extends Disposable {
   plan: RecoveryPlan;
   facts: InputFacts;
   /** The file under the rows of the plan. It is an empty database if the rows come from several places. */
@@ -58,7 +58,7 @@ export async function planMember(
   inputs: readonly [OpenedInput, ...OpenedInput[]],
   options: RecoveryOptions,
   pacer: Pacer,
-): Promise<PlannedMember> {
+): Promise<MemberPlan> {
   const [member] = inputs;
   const { walDir } = member.walFiles;
   requireSegments(walDir);
@@ -92,7 +92,7 @@ export async function planMember(
 }
 
 /** Throws the damage of a state that was put together from pieces, or whose database does not fit its WAL. */
-export function assertExact({ plan: { obstacle, claim }, damage }: PlannedMember): void {
+export function assertExact({ plan: { obstacle, claim }, damage }: MemberPlan): void {
   if (obstacle) throw obstacle;
   if (claim.source) return;
   const { code, message, where } = damage[0]!;

@@ -20,7 +20,6 @@ import type { Version } from '../store/versions.ts';
 import {
   type BaseCandidate,
   emptyBase,
-  findForeignWal,
   listCandidates,
   type ReadableInputs,
   type RecoveryBase,
@@ -34,6 +33,7 @@ import { byRecency } from './pages/tree.ts';
 import { addedRecords, type Goal, isPastGoal, type Replayed, type ReplayJob, replayTo } from './replay-to.ts';
 import { replayBehindGap } from './salvage/behind-gap.ts';
 import { salvage } from './salvage/salvage.ts';
+import { findForeignWal } from './foreign-wal.ts';
 
 export interface RecoveryOptions {
   /** The point at which to stop. By default everything is recovered. */
@@ -66,7 +66,12 @@ export interface RecoveryPlan extends LossReport {
 }
 
 type Planning = ReadableInputs &
-  Omit<ReplayJob, 'goal'> & { candidates: BaseCandidate[]; derived: readonly InputDatabase[] };
+  Omit<ReplayJob, 'goal'> & {
+    candidates: BaseCandidate[];
+    derived: readonly InputDatabase[];
+    /** Whether the operator has accepted the WAL of another cluster. */
+    isMixed: boolean;
+  };
 
 const EVERYTHING: Goal = { revision: Infinity, index: Infinity };
 /** The errors for inputs that do not lead to the goal. */
@@ -217,14 +222,12 @@ function provableSource({ base, behindGap }: Attempt): RecoveryClaim['source'] {
   return { kind: base.kind === 'older meta page' ? 'older' : 'live', path: base.path };
 }
 
-function findObstacle(attempt: Attempt, { databases, wals }: Planning): CorruptError | undefined {
-  const { base } = attempt;
-  const used = databases.find(({ name }) => name === base.path);
-  const damage = provableSource(attempt)
-    ? used?.walMisfit && base.kind !== 'older meta page'
-      ? used.walMisfit
-      : undefined
-    : ((used ?? databases[0])?.damage ?? used?.walMisfit ?? wals.find((input) => input.damage)?.damage);
+function findObstacle(attempt: Attempt, { databases, wals, isMixed }: Planning): CorruptError | undefined {
+  const { kind, path } = attempt.base;
+  const used = databases.find(({ name }) => name === path);
+  const misfit = isMixed || kind === 'older meta page' ? undefined : used?.walMisfit;
+  const walDamage = wals.find((input) => input.damage)?.damage;
+  const damage = provableSource(attempt) ? misfit : ((used ?? databases[0])?.damage ?? misfit ?? walDamage);
   if (damage) return new CorruptError(damage.code, damage.message, { where: damage.where ?? {} });
   const [first] = wals;
   const isLost = databases.length === 0 && first?.wal.whyIncomplete !== undefined;
@@ -322,7 +325,14 @@ async function startPlanning(
   const version = detectDataVersion(schema, wals[0]?.wal, '3.5');
   const readable = { databases, wals, wal: new MergedWal(wals, applied), version, pacer };
   const { targetVersion = version, keepTail = false } = options;
-  return { ...readable, candidates: await listCandidates(readable), targetVersion, keepTail, derived };
+  return {
+    ...readable,
+    candidates: await listCandidates(readable),
+    targetVersion,
+    keepTail,
+    derived,
+    isMixed: foreign !== undefined,
+  };
 }
 
 /** Finds a deletion or a time in the newest state. If that is compacted, searches the histories of older states. */

@@ -44,7 +44,7 @@ import { decodeMark, FINISHED_KEY, SCHEDULED_KEY } from '../store/mvcc/marks.ts'
 import { EMPTY_STORE_REVISION, lastRecordRevision } from '../store/mvcc/newest-revision.ts';
 import { encodeRevision } from '../store/mvcc/record.ts';
 import { ORIGIN_KEY, originOf } from '../store/schema/origin.ts';
-import { type PlannedMember } from './member-state.ts';
+import { type MemberPlan } from './member-state.ts';
 import { LenientView } from '../replay/lenient-view.ts';
 import type { Until } from '../replay/until.ts';
 
@@ -238,7 +238,7 @@ function hasDigest({ kind, database: path }: InputPaths): boolean {
 }
 
 /** Plans the state of a stopped member. If it has a database but no state, reports the reason to `damage` and returns undefined. */
-async function tryMember(input: OpenedInput, damage: Damage): Promise<PlannedMember | undefined> {
+async function tryMember(input: OpenedInput, damage: Damage): Promise<MemberPlan | undefined> {
   // A single file needs no planner, so it is loaded only here.
   const { planMember } = await import('./member-state.ts');
   try {
@@ -252,7 +252,7 @@ async function tryMember(input: OpenedInput, damage: Damage): Promise<PlannedMem
   }
 }
 
-function withoutWal(database: Database): Pick<PlannedMember, 'database' | 'assertUnchanged'> & Disposable {
+function withoutWal(database: Database): Pick<MemberPlan, 'database' | 'assertUnchanged'> & Disposable {
   return {
     database,
     assertUnchanged: () => assertUnchanged(database),
@@ -310,7 +310,7 @@ type Opening = Pick<
   State,
   'path' | 'input' | 'databaseName' | 'database' | 'isLive' | 'settle' | 'checkDigest'
 > & {
-  member: PlannedMember | undefined;
+  member: MemberPlan | undefined;
 };
 
 async function openState(
@@ -406,7 +406,7 @@ function readFileRows(database: Database<Source>, { add }: Damage): BackendView 
 }
 
 function readMemberRows(
-  { plan, damage, warnings, notes }: PlannedMember,
+  { plan, damage, warnings, notes }: MemberPlan,
   file: string,
   { add }: Damage,
 ): BackendView {

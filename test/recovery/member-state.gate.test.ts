@@ -13,7 +13,7 @@ import { dirname, join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { MemorySource } from '../../src/base/fs/source.ts';
 import { verify } from '../../src/check/verify.ts';
-import { CorruptError, ToolError } from '../../src/errors.ts';
+import { ToolError } from '../../src/errors.ts';
 import { BoltFile } from '../../src/format/bolt/file.ts';
 import { formatSnapName, receivedName } from '../../src/format/snap/file.ts';
 import { listSegments, WalReader } from '../../src/format/wal/reader.ts';
@@ -110,7 +110,7 @@ test('old-directory-copied-over-newer: saves what recover finds', async (t) => {
   const { member, older } = await twoCommits(t);
   const dataDir = await member.directory({ cuts: [28] });
   cpSync(await member.directory({ database: older, lastIndex: 22 }), dataDir, { recursive: true });
-  await assert.rejects(save(dataDir), { code: 'recover.loss' });
+  await assert.rejects(save(dataDir), { code: 'wal.record.crc' });
   const output = `${dataDir}-recovered.db`;
   const report = await recover([dataDir], { output }, plainContext());
   assert.deepEqual(
@@ -135,6 +135,21 @@ test('skips a damaged entry only if the database has applied it', async (t) => {
   assert.deepEqual(contentOf(readFileSync(output)), contentOf(newer));
   // Entry 23 writes `v0` again.
   await assert.rejects(save(await damagedUpTo(24, 'v0')), { code: 'wal.record.crc' });
+});
+
+test('every reader applies the entries behind damage that the database does not need', async (t) => {
+  const { member, older, newer } = await twoCommits(t);
+  const dataDir = await member.directory({ database: older });
+  const { path } = listSegments(walPath(dataDir)).segments[0]!;
+  const segment = readFileSync(path);
+  writeFileSync(path, segment.fill(0, segment.indexOf('k12'), segment.indexOf('k12') + 8));
+  const intact = await member.directory({ database: newer });
+  for (const [name, ...args] of [['kv get', 'k', '--prefix', '-w', 'json'], ['hashkv']]) {
+    const run = (input: string) => runCommand([...name!.split(' '), input, ...args]);
+    const [read, expected] = [await run(dataDir), await run(intact)];
+    assert.deepEqual([read.exitCode, read.stdout], [0, expected.stdout]);
+    assert.match(read.stderr, /is damaged at offset/);
+  }
 });
 
 test('does not replace a database with the state of a shorter WAL', async (t) => {
@@ -164,7 +179,12 @@ for (const [proof, recordCommit] of Object.entries(COMMIT_PROOFS)) {
       return dataDir;
     };
     await assertRecovers(await committedUpTo(member.lastIndex), 'empty database', newer);
-    await assert.rejects(save(await committedUpTo(member.lastIndex + 1)), CorruptError);
+    const incomplete = await committedUpTo(member.lastIndex + 1);
+    await assert.rejects(save(incomplete), { code: 'recover.loss' });
+    rmSync(databasePath(incomplete));
+    const { exitCode, stderr } = await runCommand(['kv', 'ls', incomplete]);
+    assert.equal(exitCode, 3);
+    assert.match(stderr, /entry 33 is missing/);
   });
 }
 

@@ -48,7 +48,7 @@ import { keyText } from '../../base/text/key-text.ts';
 import type { RunOptions, Warned } from '../../ui/options.ts';
 import { checkedSource } from '../../output/rewrite/checked-copy.ts';
 import { step } from '../../base/text/step.ts';
-import { planMember, type PlannedMember } from '../../recovery/member-state.ts';
+import { type MemberPlan, planMember } from '../../recovery/member-state.ts';
 import { type ChangeOptions, readChanges } from './change-options.ts';
 import { type EditChanges, makeChanges } from './changes.ts';
 
@@ -281,7 +281,7 @@ async function openMember(input: OpenedInput, { acceptLoss }: FileOptions, pacer
   }
 }
 
-function assertEditable({ plan, damage: [damage] }: PlannedMember, { name, walDir }: OpenedInput): void {
+function assertEditable({ plan, damage: [damage] }: MemberPlan, { name, walDir }: OpenedInput): void {
   if (!damage && plan.base.kind !== 'empty database' && plan.base.kind !== 'older meta page') return;
   throw new CorruptError(damage?.code ?? 'log.start', damage?.message ?? `${name} has no usable database`, {
     where: damage?.where ?? { file: name },

@@ -37,7 +37,7 @@ import { lockedByEtcd } from '../../base/fs/lock.ts';
 import { step } from '../../base/text/step.ts';
 import { sh } from '../../base/text/shell.ts';
 import { assertUndamaged } from '../../check/undamaged.ts';
-import { assertExact, planMember, type PlannedMember } from '../../recovery/member-state.ts';
+import { assertExact, type MemberPlan, planMember } from '../../recovery/member-state.ts';
 import { MountBackend } from './mount-backend.ts';
 import { MountCore } from './mount-core.ts';
 
@@ -54,7 +54,7 @@ export interface Mountable {
   /** The open database. Closing the database also disposes of `input`. */
   database: Database<Source>;
   /** Undefined if the input is a single file. */
-  member: PlannedMember | undefined;
+  member: MemberPlan | undefined;
 }
 
 /** Checks the whole input. Throws `CorruptError` if it is damaged, and `lock.held` if etcd is running on it. */
@@ -69,7 +69,7 @@ export async function openMountable(
     plainContext({ log, disk, signal, notice, identities, networkTimeoutMs }),
   );
   const pacer = new Pacer({ signal });
-  let member: PlannedMember | undefined;
+  let member: MemberPlan | undefined;
   try {
     assertStopped(input);
     input.assertSound();
@@ -201,7 +201,7 @@ async function mount(
 function findUntil(
   until: Until,
   rows: BackendView,
-  member: PlannedMember | undefined,
+  member: MemberPlan | undefined,
   pacer: Pacer,
 ): Promise<ResolvedUntil> {
   const { compactRevision, revision } = new MvccStore(new Overlay(rows));

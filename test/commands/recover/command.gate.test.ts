@@ -31,7 +31,7 @@ const TESTS = flagEffectTests(
     exclude: ['recover backups', '--exclude a.db', /a\.db is skipped/],
     newest: ['recover backups', '--newest 1', /inputs +\S+, \S+$/m],
     'wal-dir': ['recover split', '--wal-dir wal', /^CONSISTENT/m],
-    'ignore-cluster-id': 'replay/base.gate.test.ts',
+    'ignore-cluster-id': 'recovery/member-state.gate.test.ts',
     quiet: ['recover backup.db', '--quiet', /^CONSISTENT/m],
   },
   { prepare },
