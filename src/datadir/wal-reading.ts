@@ -34,15 +34,19 @@ const END_PROBE_BYTES = 8192;
 /** Returns the segments of a directory. Throws `CorruptError` if there are none. */
 export function requireSegments(walDir: string): Segment[] {
   const { segments } = listSegments(walDir);
-  if (segments.length > 0) return segments;
-  throw new CorruptError('wal.sequence', `there are no segments in ${walDir}`, {
+  if (segments.length === 0) throw noSegments(walDir);
+  return segments;
+}
+
+export function noSegments(walDir: string): CorruptError {
+  return new CorruptError('wal.sequence', `there are no segments in ${walDir}`, {
     where: { file: walDir },
     hint: 'use --wal-dir if the WAL is elsewhere',
     upstream: 'failed to open wal: wal: file not found',
   });
 }
 
-/** Reads a WAL. `files` must not be empty. */
+/** Reads a WAL. Only the policies `check` and `salvage` accept one without segments. */
 export async function readWal(
   files: readonly Segment[],
   policy: WalPolicy,
@@ -100,6 +104,7 @@ async function scanWithChecks(
     if (message) sink({ code: 'wal.record.malformed', severity: 'lossy', where: event.at, message });
   };
   const wal = await EffectiveWal.scan(segments, { ...options, findings: sink, onEvent });
+  if (segments.length === 0) return wal;
   checkFirstEntry(wal.reader, segments[0]!, sink);
   // etcd writes the first records of a segment before it gives the file its name.
   const { file, offset, verdict } = wal.reader.end!;
@@ -144,6 +149,7 @@ export function endsInFullSegment({ reader }: EffectiveWal): boolean {
 }
 
 function describeEndLoss(wal: EffectiveWal, sectors: BadSectors): string | undefined {
+  if (wal.segments.length === 0) return 'has no segments';
   const { end, sizeBytes } = wal.reader.summaries.at(-1)!;
   const last = wal.spans().at(-1);
   if (wal.isEndDamaged || (last && !isCertainSpan(last))) return 'is damaged at its end';

@@ -101,9 +101,8 @@ async function readWalKind(folder: string, context: Context): Promise<'v2' | 'v3
   if (isS3Url(folder)) return 'unknown';
   const { readWal } = await import('../datadir/wal-reading.ts');
   const { segments } = listSegments(walDir);
-  if (segments.length === 0) return 'unknown';
   const { wal, isDamaged } = await readWal(segments, 'check', new Pacer({ signal: context.signal }));
   for (const { type, data } of wal.entries({ after: 0, upTo: Infinity }))
     if (type === ENTRY_TYPE.normal && data?.length && !isV2Request(data)) return 'v3';
-  return isDamaged ? 'unknown' : 'v2';
+  return isDamaged || segments.length === 0 ? 'unknown' : 'v2';
 }

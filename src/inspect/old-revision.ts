@@ -59,10 +59,11 @@ export async function readOldRevision(input: OpenedInput): Promise<OldRevision> 
     const stored = readStoredRevision(input);
     return { path, revision: stored ?? EMPTY_STORE_REVISION, isLowerBound: stored === undefined };
   }
+  const unverified = input.isFile ? undefined : await readUnverifiedRevision(input);
+  if (unverified?.isLowerBound === false) return unverified;
   const revision = await (input.isFile ? readFile(input) : readMember(input)).catch(ignoreDataError);
-  return revision === undefined
-    ? await readUnverifiedRevision(input)
-    : { path, revision, isLowerBound: false };
+  if (revision !== undefined) return { path, revision, isLowerBound: false };
+  return unverified ?? (await readUnverifiedRevision(input));
 }
 
 function readStoredRevision({ files: { memberDir, walDir } }: OpenedInput): number | undefined {

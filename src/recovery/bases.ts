@@ -64,6 +64,8 @@ export interface BaseCandidate extends Pick<RecoveryBase, 'revision' | 'compactR
   point: AppliedPoint;
   /** The WAL of its directory, if this is the live tree and that WAL holds its last entry or the next one. */
   ownWal?: EffectiveWal | undefined;
+  /** Whether it is the tree of a file outside of any member. */
+  isLoneFile?: boolean;
   /** Returns undefined if the state is damaged, or disagrees with another input. */
   open(): Promise<RecoveryBase | undefined>;
 }
@@ -162,6 +164,7 @@ async function buildCandidate(
     ...state,
     ownWal:
       (ownWal?.termAt(point.index) ?? ownWal?.termAt(point.index + 1)) === undefined ? undefined : ownWal,
+    isLoneFile: !database.member,
     open: once(open),
   };
 }

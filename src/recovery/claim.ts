@@ -3,7 +3,7 @@ import type { Until } from '../replay/until.ts';
 import type { BackendView } from '../store/backend/backend.ts';
 import type { Version } from '../store/versions.ts';
 
-/** The kinds of base. A received database is a `.snap.db` file from the leader. */
+/** A received database is a `.snap.db` file from the leader. */
 export type RecoveryBaseKind =
   | 'database'
   | 'older meta page'

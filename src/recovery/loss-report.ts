@@ -64,7 +64,7 @@ export async function reportLosses(result: Attempt, inputs: ReadableInputs): Pro
   if (behindGap?.after === 0 && base.kind === 'empty database' && wal.termAt(1) !== undefined) {
     const message =
       'the member was probably restored, and the keys of that backup are missing; add it to the inputs';
-    losses.push({ kind: 'compacted-keys', message });
+    losses.push({ kind: 'compacted-keys', message, isOfAnyKey: true });
   }
   const altered = databases.find(
     ({ name, digest }) =>
@@ -75,7 +75,7 @@ export async function reportLosses(result: Attempt, inputs: ReadableInputs): Pro
   // A zeroed object explains the wrong SHA-256, and the audit names its key.
   if (altered && (await findZeroedValues(salvaged!.rows, [], pacer)).length === 0) {
     const message = `the damage in ${altered.name} can be in any key: only its SHA-256 shows it`;
-    losses.push({ kind: 'values', message });
+    losses.push({ kind: 'values', message, isOfAnyKey: true });
   }
   for (const { name, damage } of salvaged ? databases : [])
     if (name === base.path && damage?.code === 'agreement.state' && damage.where?.key !== undefined)
@@ -83,6 +83,7 @@ export async function reportLosses(result: Attempt, inputs: ReadableInputs): Pro
         kind: 'compacted-keys',
         message: `any key from before the last compaction may be missing: ${name} contradicts its WAL: ${damage.message}`,
         revisions: [{ first: 1, last: Math.max(1, base.compactRevision) }],
+        isOfAnyKey: true,
       });
     else if (name === base.path && damage?.code === 'agreement.state')
       losses.push({
@@ -169,7 +170,7 @@ async function findKeysInGap(
       if (revision > (replay?.revision ?? base.revision)) keys.add(latin1(keyValue.decode(value).key));
       return true;
     });
-  return Array.from(keys, (key) => ({ key: fromLatin1(key), doubt: 'conflict' }));
+  return Array.from(keys, (key) => ({ key: fromLatin1(key), doubt: 'other-history' }));
 }
 
 function describeGap({ after, missing }: BehindGap): Loss {
@@ -178,12 +179,14 @@ function describeGap({ after, missing }: BehindGap): Loss {
     return {
       kind: 'entries',
       message: `the entries after ${after} were applied to a state that may not be theirs`,
+      isOfAnyKey: true,
     };
   const lost = `${plural(count, 'WAL entry', 'WAL entries')} ${count === 1 ? 'is' : 'are'} lost, first entry ${missing[0]!.first}`;
   return {
     kind: 'entries',
     message: `${lost}; any key may lack a write, and the later revisions differ`,
     entries: missing,
+    isOfAnyKey: true,
   };
 }
 

@@ -70,7 +70,7 @@ export async function planMember(
     const plan = await planRecovery(read, options, pacer);
     const { wal } = read.wals.find(({ path }) => path === walDir)!;
     const warnings = [...plan.warnings, ...describeOutcomes(plan, wal, options)];
-    const damage = listDamage(plan, read, member);
+    const damage = await listDamage(plan, read, member, pacer);
     const isCurrent = warnings.length + damage.length === 0 && wal.lastIndex <= plan.base.index!;
     return {
       plan,
@@ -109,11 +109,17 @@ function openBaseFile({ base: { kind, path } }: RecoveryPlan, facts: InputFacts)
   return databaseIn(source, path, () => new BoltFile(source));
 }
 
-function listDamage(plan: RecoveryPlan, files: RecoveryInputs, member: OpenedInput): Finding[] {
+async function listDamage(
+  plan: RecoveryPlan,
+  files: RecoveryInputs,
+  member: OpenedInput,
+  pacer: Pacer,
+): Promise<Finding[]> {
   const where = { file: member.name };
   const lossy = (message: string): Finding => ({ code: 'log.tail', severity: 'lossy', where, message });
   // An empty file holds nothing that etcd could serve in place of the WAL's state.
   const own = files.databases.find(({ name, file }) => name === member.files.database && file.size > 0);
+  await own?.check(pacer);
   const found = [plan.obstacle, own?.damage].flatMap((error) => (error ? findingOf(error) : []));
   for (const { name, origin } of files.derived.filter((database) => database.member))
     found.push({ ...lossy(describeUnused(name, origin!)), code: 'agreement.origin' });

@@ -17,6 +17,7 @@ import { BoltView } from '../store/backend/bolt-view.ts';
 import { describeUnused, isEdited, type Origin } from '../store/schema/origin.ts';
 import { schemaVersionOf } from '../store/schema/state.ts';
 import type { Version } from '../store/versions.ts';
+import { noSegments } from '../datadir/wal-reading.ts';
 import {
   type BaseCandidate,
   emptyBase,
@@ -44,6 +45,11 @@ export interface RecoveryOptions {
   targetVersion?: Version | undefined;
   /** Accepts a WAL even if it belongs to a different cluster than the database. */
   ignoreClusterId?: boolean | undefined;
+}
+
+export interface PlanOptions extends RecoveryOptions {
+  /** Takes the base from a member's own database, even if that needs a salvage. Backups still fill its holes. */
+  prefersMembers?: boolean;
 }
 
 export interface RecoveryPlan extends LossReport {
@@ -80,7 +86,7 @@ const UNREACHABLE: readonly ErrorCode[] = ['recover.nothing', 'recover.until', '
 /** Throws `recover.nothing` if no state can be built, and `agreement.cluster` for the files of different clusters. */
 export async function planRecovery(
   { databases, wals, derived, warnings }: RecoveryInputs,
-  options: RecoveryOptions,
+  options: PlanOptions,
   pacer: Pacer,
 ): Promise<RecoveryPlan> {
   const originIndex = ({ origin }: InputDatabase): number => origin!.consistentIndex;
@@ -142,7 +148,7 @@ type UsedInputs = Pick<RecoveryInputs, 'databases' | 'wals' | 'derived' | 'warni
 /** Plans the recovery. If a restored member has compacted the goal, applies its WAL to the backup of the restore instead. */
 async function planOrUseRestore(
   inputs: UsedInputs,
-  options: RecoveryOptions,
+  options: PlanOptions,
   pacer: Pacer,
 ): Promise<RecoveryPlan> {
   const tryPlan = (databases: InputDatabase[]): Promise<RecoveryPlan | ToolError> =>
@@ -164,7 +170,7 @@ async function planOrUseRestore(
   return plan;
 }
 
-async function planFrom(inputs: UsedInputs, options: RecoveryOptions, pacer: Pacer): Promise<RecoveryPlan> {
+async function planFrom(inputs: UsedInputs, options: PlanOptions, pacer: Pacer): Promise<RecoveryPlan> {
   const planning = await startPlanning(inputs, options, pacer);
   const { until, keepTail, targetVersion } = options;
   const { goal, message, searched } = await findGoal(until, planning);
@@ -225,13 +231,16 @@ function provableSource({ base, behindGap }: Attempt): RecoveryClaim['source'] {
 function findObstacle(attempt: Attempt, { databases, wals, isMixed }: Planning): CorruptError | undefined {
   const { kind, path } = attempt.base;
   const used = databases.find(({ name }) => name === path);
+  const database = used ?? databases[0];
+  if (!database) {
+    const { wal } = wals[0]!;
+    return wal.whyIncomplete === undefined ? undefined : cannotRebuild('there is no database', path, wal);
+  }
+  if (database.member && wals.length === 0) return noSegments(database.member.walDir);
   const misfit = isMixed || kind === 'older meta page' ? undefined : used?.walMisfit;
   const walDamage = wals.find((input) => input.damage)?.damage;
-  const damage = provableSource(attempt) ? misfit : ((used ?? databases[0])?.damage ?? misfit ?? walDamage);
-  if (damage) return new CorruptError(damage.code, damage.message, { where: damage.where ?? {} });
-  const [first] = wals;
-  const isLost = databases.length === 0 && first?.wal.whyIncomplete !== undefined;
-  return isLost ? cannotRebuild('there is no database', first.path, first.wal) : undefined;
+  const damage = provableSource(attempt) ? misfit : (database.damage ?? misfit ?? walDamage);
+  return damage && new CorruptError(damage.code, damage.message, { where: damage.where ?? {} });
 }
 
 /** Returns the best attempt, with the entries behind a gap. */
@@ -295,7 +304,7 @@ function startOfGap(
 
 async function startPlanning(
   { databases: found, wals, derived, warnings }: UsedInputs,
-  options: RecoveryOptions,
+  options: PlanOptions,
   pacer: Pacer,
 ): Promise<Planning> {
   const newestTree = ({ live, older }: InputDatabase): InputDatabase['live'] => live ?? older;
@@ -325,9 +334,12 @@ async function startPlanning(
   const version = detectDataVersion(schema, wals[0]?.wal, '3.5');
   const readable = { databases, wals, wal: new MergedWal(wals, applied), version, pacer };
   const { targetVersion = version, keepTail = false } = options;
+  const candidates = (await listCandidates(readable)).filter(
+    ({ isLoneFile }) => !(isLoneFile && options.prefersMembers),
+  );
   return {
     ...readable,
-    candidates: await listCandidates(readable),
+    candidates,
     targetVersion,
     keepTail,
     derived,

@@ -138,23 +138,41 @@ export function describeVerdict({
   const head = `${verdict} up to revision ${revision}`;
   const facts = [...(walEnds ? [describeWalEnds(walEnds)] : []), ...limits];
   if (verdict === 'CONSISTENT') return facts.length > 0 ? `${head} (${facts.join('; ')})` : head;
+  return `${head} (${summarizeLosses({ losses, affected }).join('; ')})`;
+}
+
+/** The kinds of loss that reach beyond the keys and revisions that a report counts. */
+const UNCOUNTED_KINDS: ReadonlyArray<Loss['kind']> = ['unproven', 'history', 'later-writes', 'bucket'];
+
+/** Returns the parts of a PARTIAL verdict. Together they are never milder than any of the losses. */
+function summarizeLosses({ losses, affected }: Pick<RecoverReport, 'losses' | 'affected'>): string[] {
   const entryCount = countRevisions(losses.flatMap(({ entries = [] }) => entries));
-  const keyCount = affected.reduce((sum, { count }) => sum + count, 0);
+  const lostEntries = entryCount > 0 ? [`${plural(entryCount, 'WAL entry', 'WAL entries')} lost`] : [];
+  // An amount of keys or revisions would read as a bound.
+  if (losses.some(({ isOfAnyKey }) => isOfAnyKey)) return ['any key may be wrong or missing', ...lostEntries];
+  const countKeys = (isSupplied: boolean): number =>
+    affected.reduce(
+      (sum, { doubt, count }) => sum + ((doubt === 'may-be-deleted') === isSupplied ? count : 0),
+      0,
+    );
+  const [uncertainCount, suppliedCount] = [countKeys(false), countKeys(true)];
   const amounts = [
     ...describeLostPages(losses.filter(isOfPages)),
-    ...(entryCount > 0 ? [`${plural(entryCount, 'WAL entry', 'WAL entries')} lost`] : []),
-    ...(keyCount > 0 ? [`${plural(keyCount, 'key')} uncertain`] : []),
+    ...lostEntries,
+    ...(uncertainCount > 0 ? [`${plural(uncertainCount, 'key')} uncertain`] : []),
+    ...(suppliedCount > 0 ? [`${plural(suppliedCount, 'key')} filled in from an older input`] : []),
   ];
-  if (amounts.length === 0) return `${head} (${LOSS_KINDS[losses[0]!.kind]})`;
-  const besidesKeys = losses.some(({ kind }) => kind === 'bucket') ? `; ${LOSS_KINDS.bucket}` : '';
-  return `${head} (${amounts.join(', ')}${besidesKeys})`;
+  const kinds = [...new Set(losses.map(({ kind }) => kind))];
+  const stated = amounts.length === 0 ? kinds : kinds.filter((kind) => UNCOUNTED_KINDS.includes(kind));
+  return [...(amounts.length > 0 ? [amounts.join(', ')] : []), ...stated.map((kind) => LOSS_KINDS[kind])];
 }
 
 /** Kinds of loss under which the planner and the audit name the revisions of the same damaged pages. */
 const PAGE_LOSSES: ReadonlyArray<Loss['kind']> = ['revisions', 'compacted-keys', 'lost-pages'];
 
-/** Returns whether a loss names the revisions of damaged pages. A range from revision 1, which no page holds, stands for any key. */
+/** Returns whether a loss names the revisions of damaged pages. */
 export function isOfPages({ kind, revisions }: Loss): boolean {
+  // No page holds revision 1, so a range from there stands for any key.
   return PAGE_LOSSES.includes(kind) && (revisions?.[0]?.first ?? 1) > 1;
 }
 

@@ -5,7 +5,14 @@ import { disposableList } from '../base/closing.ts';
 import { nearestExisting } from '../base/fs/directory.ts';
 import { commitAllNew, type StagedFile, stagedList, stageFile } from '../base/fs/staging.ts';
 import { Pacer } from '../base/work/pacer.ts';
-import { affectedBy, CorruptError, ToolError, UnsupportedError, UsageError } from '../errors.ts';
+import {
+  affectedBy,
+  CorruptError,
+  ignoreDataError,
+  ToolError,
+  UnsupportedError,
+  UsageError,
+} from '../errors.ts';
 import { ALARM_TYPE } from '../format/proto/rpcpb.ts';
 import {
   type BackupList,
@@ -28,7 +35,7 @@ import { type Audit, auditResult } from './audit/audit.ts';
 import { InputFacts } from './facts.ts';
 import { RecoveryInputs } from './inputs/inputs.ts';
 import { DifferentHistories } from './pages/record-set.ts';
-import { planRecovery, type RecoveryOptions, type RecoveryPlan } from './plan.ts';
+import { type PlanOptions, planRecovery, type RecoveryOptions, type RecoveryPlan } from './plan.ts';
 import { type AffectedKey, distinct, groupByUncertainty, type Loss, LOSS_KINDS } from '../replay/losses.ts';
 import { describeRanges, subtractRanges } from '../replay/ranges.ts';
 import type { BackendView } from '../store/backend/backend.ts';
@@ -366,7 +373,7 @@ function findDowngradedVersion({ clusterVersion, storageVersion }: SchemaState):
 async function planAndAudit(
   recoveryInputs: RecoveryInputs,
   inputs: readonly OpenedInput[],
-  options: OpenedOptions,
+  options: OpenedOptions & PlanOptions,
   context: Parameters<typeof auditResult>[2],
 ): Promise<{ plan: RecoveryPlan; audit: Audit }> {
   const plan = await planRecovery(recoveryInputs, options, context.facts.pacer);
@@ -379,6 +386,17 @@ async function planAndAudit(
     inputs,
     context,
   );
+  // If nothing ties a backup to the WAL, the intact pages of the member's own database may still bound the loss.
+  const hasMember = recoveryInputs.databases.some(({ member }) => member);
+  if (plan.base.kind === 'backup' && !options.prefersMembers && hasMember && !until && !isBounded(audit)) {
+    const own = await planAndAudit(
+      recoveryInputs,
+      inputs,
+      { ...options, refusal: undefined, prefersMembers: true },
+      context,
+    ).catch(ignoreDataError);
+    if (own && own.plan.revision >= plan.revision && isBounded(own.plan) && isBounded(own.audit)) return own;
+  }
   if (end !== undefined && audit.verdict !== 'PARTIAL')
     throw new ToolError('mvcc.future', `${until} is in the future: the inputs end at ${end}`);
   if (end !== undefined)
@@ -389,18 +407,23 @@ async function planAndAudit(
   return { plan, audit };
 }
 
+const isBounded = ({ losses }: Pick<Audit, 'losses'>): boolean =>
+  losses.every(({ kind, isOfAnyKey }) => !isOfAnyKey && kind !== 'history');
+
 /** The summary gives the first reason of each key, and this one is certain. */
 const isZeroed = ({ doubt }: AffectedKey): boolean => doubt === 'zeroed-object';
 
 const KIND_ORDER = Object.keys(LOSS_KINDS);
 
-/** Sorts the losses by kind. Drops the planner's doubts about revisions for which the audit states a loss. */
+/** Sorts the losses: first those of any key, then by kind. Drops the planner's doubts about revisions for which the audit states a loss. */
 function mergeLosses(planned: readonly Loss[], audited: readonly Loss[]): Loss[] {
   const stated = audited.flatMap(({ revisions = [] }) => revisions);
   const isRepeated = ({ kind, revisions }: Loss): boolean =>
     kind !== 'revisions' && revisions !== undefined && subtractRanges(revisions, stated).length === 0;
   const losses = [...planned.filter((loss) => !isRepeated(loss)), ...audited];
-  return losses.sort((a, b) => KIND_ORDER.indexOf(a.kind) - KIND_ORDER.indexOf(b.kind));
+  const rank = ({ kind, isOfAnyKey }: Loss): number =>
+    KIND_ORDER.indexOf(kind) + (isOfAnyKey ? 0 : KIND_ORDER.length);
+  return losses.sort((a, b) => rank(a) - rank(b));
 }
 
 function isSamePath(a: string, b: string): boolean {

@@ -161,7 +161,9 @@ export async function findDisputedKeys(
     for (const head of other?.heads(all) ?? []) {
       const key = fromLatin1(head.key);
       const [ours, theirs] = [own, other!].map((store) => store.range({ key, end: undefined })[0]?.bytes);
-      if (!ours || compareBytes(ours, theirs!) !== 0) keys.push({ key, doubt: 'conflict' });
+      if (ours && compareBytes(ours, theirs!) === 0) continue;
+      const isSameRecord = own.heads({ key, end: undefined })[0]?.modRevision === head.modRevision;
+      keys.push({ key, doubt: isSameRecord ? 'conflict' : 'other-history' });
     }
   }
   return keys;

@@ -41,6 +41,8 @@ export interface Loss {
   entries?: readonly RevisionRange[];
   /** Highest number of records that `revisions` can have lost, if the pages prove one. */
   recordCountMax?: number;
+  /** Whether nothing bounds the loss, so that any key may be wrong or missing. */
+  isOfAnyKey?: true;
 }
 
 /** Consequences of lost records. A finished compaction has left at most one record of each key, and no deletion. */
@@ -79,7 +81,7 @@ export const UNCERTAINTIES = {
   'zeroed-object': 'partly overwritten with zeros, so Kubernetes cannot read the object',
   'missing-lease': 'attached to a lease that does not exist, so the key would never expire',
   conflict: 'the inputs disagree about this record',
-  'other-history': 'changed since an older input, which may be from after a restore',
+  'other-history': 'another input has another version of the key, which may be the right one',
   history: 'the record contradicts the history of the key and may be damaged',
   replayed: 'written by a WAL entry whose outcome or revision is uncertain',
   uncommitted: 'named by a WAL entry that may never have been committed',

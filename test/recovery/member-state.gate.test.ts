@@ -33,6 +33,7 @@ import { scratch } from '../support/scratch.ts';
 import { flagsAt, serveAt } from '../support/served.ts';
 import { contentOf, databasePath, SimulatedMember, walPath } from '../support/simulated-member.ts';
 import { puts } from '../support/workloads.ts';
+import { mapDatabase } from '../fuzz/database-map.ts';
 
 const PAGE_SIZE = 4096;
 
@@ -149,6 +150,22 @@ test('every reader applies the entries behind damage that the database does not 
     const [read, expected] = [await run(dataDir), await run(intact)];
     assert.deepEqual([read.exitCode, read.stdout], [0, expected.stdout]);
     assert.match(read.stderr, /is damaged at offset/);
+  }
+});
+
+test('reads an earlier revision of a member that has lost a later page', async (t) => {
+  const member = await SimulatedMember.start(t);
+  member.apply(put('a', 'old'), put('a', 'new'), ...puts(400));
+  const file = await member.commit();
+  const page = Math.floor(mapDatabase(file).records[200]!.valueStart / PAGE_SIZE);
+  const dataDir = await member.directory({ database: zeroPage(file, page), firstIndex: 390 });
+  for (const [flags, value] of [
+    [[], 'new'],
+    [['--rev', '2'], 'old'],
+    [['--until', '2'], 'old'],
+  ] as const) {
+    const { exitCode, stdout, stderr } = await runCommand(['kv', 'get', dataDir, 'a', ...flags]);
+    assert.deepEqual([exitCode, stdout], [3, `a\n${value}\n`], stderr);
   }
 });
 

@@ -18,11 +18,25 @@ import { CorruptError, ignoreDamage, ignoreDataError, isDataError } from '../../
 import { listSegments } from '../../format/wal/reader.ts';
 import type { Context } from '../../context.ts';
 import type { OpenedInput } from '../../input/input.ts';
-import { BACKUP_PART_NAME, type BundleCut, type BundleDamage, type BundleHash, type BundleKind, type BundlePart, DAMAGE_MAX, type Manifest } from '../../input/manifest.ts';
+import {
+  BACKUP_PART_NAME,
+  type BundleCut,
+  type BundleDamage,
+  type BundleHash,
+  type BundleKind,
+  type BundlePart,
+  DAMAGE_MAX,
+  type Manifest,
+} from '../../input/manifest.ts';
 import { listRenamedSegments } from '../../input/member-files.ts';
 import { existsLocally } from '../../input/operand.ts';
 import { findUnsupportedVersion } from '../../datadir/data-version.ts';
-import { chooseMemberFiles, listLaterSnaps, summarizeWal, type WalSummary } from '../../datadir/needed-files.ts';
+import {
+  chooseMemberFiles,
+  listLaterSnaps,
+  summarizeWal,
+  type WalSummary,
+} from '../../datadir/needed-files.ts';
 import { type InputPaths, recognise } from '../../datadir/paths.ts';
 import { readSchemaLeniently } from '../../datadir/schema-reader.ts';
 import { type SchemaState, schemaVersionOf } from '../../store/schema/state.ts';

@@ -13,7 +13,12 @@ import { argument, sh } from '../../base/text/shell.ts';
 import { Pacer } from '../../base/work/pacer.ts';
 import type { EndpointOptions } from '../../client/with-client.ts';
 import { RefusedError, type ToolError, UsageError } from '../../errors.ts';
-import { type ArchiveFile, type ArchiveFormat, type Write, writeArchive } from '../../format/archive/writer.ts';
+import {
+  type ArchiveFile,
+  type ArchiveFormat,
+  type Write,
+  writeArchive,
+} from '../../format/archive/writer.ts';
 import type { Context } from '../../context.ts';
 import { type OpenedInput, openInput } from '../../input/input.ts';
 import { linkLooseFiles } from '../../input/loose-files.ts';
@@ -34,7 +39,12 @@ import { copyRunningMember, fetchDatabase } from '../../output/running-member.ts
 import { changedWhileRead } from '../../store/database.ts';
 import { lockedByEtcd } from '../../base/fs/lock.ts';
 import { step } from '../../base/text/step.ts';
-import { buildManifest, type BundleContents, type HashedPart, type ManifestOptions } from './build-manifest.ts';
+import {
+  buildManifest,
+  type BundleContents,
+  type HashedPart,
+  type ManifestOptions,
+} from './build-manifest.ts';
 
 /** File format of a bundle. The format `db.gz` holds only the database and has no manifest. */
 export type Container = ArchiveFormat;

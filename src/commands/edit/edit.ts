@@ -39,7 +39,13 @@ import { hashKv } from '../../store/mvcc/hash.ts';
 import { MvccStore } from '../../store/mvcc/store.ts';
 import { BOLT_DRY_RUN, rewrite, viewSource } from '../../store/rewrite.ts';
 import { BUCKETS } from '../../store/schema/buckets.ts';
-import { assertOriginKnown, describeOriginDoubts, encodeOrigin, ORIGIN_KEY, originOf } from '../../store/schema/origin.ts';
+import {
+  assertOriginKnown,
+  describeOriginDoubts,
+  encodeOrigin,
+  ORIGIN_KEY,
+  originOf,
+} from '../../store/schema/origin.ts';
 import { OutputFile } from '../../output/file.ts';
 import { detectOutputForm } from '../../output/name.ts';
 import { describeLosses } from '../../recovery/recover-summary.ts';

@@ -39,7 +39,12 @@ import { detectSchema } from '../../store/schema/migrate.ts';
 import type { SchemaState } from '../../store/schema/state.ts';
 import { compareMinor, formatMinor, type MinorVersion, traitsOf } from '../../store/versions.ts';
 import { detectEngine } from '../../output/rewrite/engines.ts';
-import { assertDatabase, assertNothingReceived, assertNoWriter, lockDatabase } from '../../output/rewrite/exclusive.ts';
+import {
+  assertDatabase,
+  assertNothingReceived,
+  assertNoWriter,
+  lockDatabase,
+} from '../../output/rewrite/exclusive.ts';
 import { removeLeftovers } from '../../output/rewrite/replacement.ts';
 import type { Filled, RunOptions, Warned } from '../../ui/options.ts';
 import { step } from '../../base/text/step.ts';

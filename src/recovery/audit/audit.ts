@@ -61,6 +61,7 @@ export interface Audit extends Pick<AuditRecord, 'losses' | 'keys' | 'limits' | 
 const NO_SOURCE: Loss = {
   kind: 'unproven',
   message: 'any key may be wrong or missing: the result has no undamaged source, so nothing confirms it',
+  isOfAnyKey: true,
 };
 
 /**
@@ -178,7 +179,13 @@ class AuditRecord {
 }
 
 function createCase(claim: RecoveryClaim, setting: Setting): AuditCase {
-  return { ...setting, claim, result: placeState(claim.rows, 'the result'), ownWals: new Set() };
+  return {
+    ...setting,
+    claim,
+    result: placeState(claim.rows, 'the result'),
+    ownWals: new Set(),
+    isBounded: false,
+  };
 }
 
 async function auditClaim(claim: RecoveryClaim, setting: Setting): Promise<ClaimAudit> {
@@ -187,8 +194,12 @@ async function auditClaim(claim: RecoveryClaim, setting: Setting): Promise<Claim
 }
 
 /** Runs the obligations that follow the proof of the source, as `../README.md` lists them. */
-async function auditProof(record: AuditRecord, { audit, source }: Proof): Promise<ClaimAudit> {
-  const { claim, result, scans, pacer, disk } = audit;
+async function auditProof(record: AuditRecord, proof: Proof): Promise<ClaimAudit> {
+  const { source } = proof;
+  const { claim, result, scans, pacer, disk } = proof.audit;
+  const salvaged = claim.source ? undefined : scans.databases.find(({ name }) => name === claim.salvagedFrom);
+  const located = await salvaged?.locate();
+  const audit = { ...proof.audit, isBounded: located?.intactRows !== undefined };
   await record.take(auditZeroedValues(result.rows, scans.wals, pacer));
   const isExact = source !== undefined && record.limits.length === 0 && !isRolledBack(source, audit);
   const confirmedRevision = await record.take(auditDatabases(audit, source));
@@ -205,8 +216,7 @@ async function auditProof(record: AuditRecord, { audit, source }: Proof): Promis
     await record.take(auditRollback(audit, source));
     await record.take(auditEarlyLeases(audit, source));
   }
-  const salvaged = scans.databases.find(({ name }) => name === claim.salvagedFrom);
-  if (!claim.source) uncoveredCount = await record.take(auditSalvage(await salvaged?.locate(), audit));
+  if (!claim.source) uncoveredCount = await record.take(auditSalvage(located, audit));
   await nameAffectedKeys(record, audit, source);
   const { losses, keys, limits, doubt, guessedIndex, refuted } = record;
   const isProven = source !== undefined && losses.length === 0 && keys.length === 0;

@@ -24,6 +24,8 @@ export interface AuditCase {
   readonly scans: Scans;
   /** The WALs that are proven to be of the result's history. */
   readonly ownWals: ReadonlySet<ScannedWal>;
+  /** Whether the result is a salvage that is compared with the intact pages of its database, so that only their holes are open. */
+  readonly isBounded: boolean;
   readonly pacer: Pacer;
   readonly disk: Disk;
 }
@@ -83,6 +85,11 @@ export type Rule<Facts extends unknown[]> = (
 
 export function reportLoss(kind: Loss['kind'], message: string): LossOrLimit {
   return { loss: { kind, message } };
+}
+
+/** Reports a loss that nothing bounds. */
+export function reportAnyKey(kind: Loss['kind'], message: string): LossOrLimit {
+  return { loss: { kind, message, isOfAnyKey: true } };
 }
 
 /** Names some `latin1` keys. */

@@ -2,8 +2,7 @@
  * Requires that every database is placed, and agrees with the result or is explained.
  *
  * A damaged file disputes only a record that differs by a bit or by zeros. It disputes none if its only damage is a
- * wrong SHA-256, which explains the difference. It disputes a backup with a valid SHA-256 only if its tree is intact or
- * its damage is located.
+ * wrong SHA-256, which explains the difference.
  */
 import { compareBytes, latin1 } from '../../base/bytes/order.ts';
 import { plural } from '../../base/text/humanize.ts';
@@ -20,7 +19,7 @@ import {
   findDisputedKeys,
   type PlacedState,
 } from '../../replay/comparison.ts';
-import type { Loss, Uncertainty } from '../../replay/losses.ts';
+import type { Loss } from '../../replay/losses.ts';
 import { readLastWrites, leadsTo, requestIn, shareMember } from '../../replay/shared-history.ts';
 import { isSameTtl } from '../../store/apply/leases.ts';
 import type { BackendView } from '../../store/backend/backend.ts';
@@ -183,7 +182,7 @@ async function* auditDescent({ database, state }: Comparison, audit: AuditCase):
   const found = isEarlierBackup && (await findRefutation(database, state, audit));
   if (found) {
     yield reportLoss('history', `${name} is damaged or of another history: ${found.message}`);
-    yield { ...(await nameRivalKeys(state, 'other-history', audit)), foreign: database };
+    yield { ...(await nameRivalKeys(state, audit)), foreign: database };
   } else if (!(await isShownToPrecede(database, state, audit)))
     yield { limit: `nothing shows that ${name} is older, and not of a newer cluster` };
   return !found;
@@ -243,17 +242,12 @@ async function* describeDifference(
   // Damage in a common record is no sign of another history, so a key that only one side has is not disputed.
   const isDamage =
     !isOtherHistory && difference === undefined && (await isAltered(database, conflicts, audit));
-  if (!isDamage) yield await nameRivalKeys(state, isOtherHistory ? 'conflict' : 'other-history', audit);
+  if (!isDamage) yield await nameRivalKeys(state, audit);
 }
 
 /** Names the keys of which a state has another record. Any unexplained difference can mean that it is the later one. */
-async function nameRivalKeys(
-  { rows }: PlacedState,
-  doubt: Uncertainty,
-  { result, pacer }: AuditCase,
-): Promise<LossOrLimit> {
-  const disputed = await findDisputedKeys(result.rows, [rows], pacer);
-  return { keys: disputed.map(({ key }) => ({ key, doubt })) };
+async function nameRivalKeys({ rows }: PlacedState, { result, pacer }: AuditCase): Promise<LossOrLimit> {
+  return { keys: await findDisputedKeys(result.rows, [rows], pacer) };
 }
 
 /**

@@ -11,10 +11,11 @@ import { eachRecord } from '../../store/mvcc/records.ts';
 import { MvccStore, scanOf } from '../../store/mvcc/store.ts';
 import {
   type AuditCase,
+  isIntact,
+  type LossesAndLimits,
+  type LossOrLimit,
   nameKeys,
   nameWrittenKeys,
-  type LossOrLimit,
-  type LossesAndLimits,
   type ProvenSource,
   type Rivalry,
 } from './case.ts';
@@ -46,7 +47,7 @@ export async function* nameDisputedKeys(
   const dispute = { audit, source, isDoubtful, isMixed, liveKeys };
   // Records of the other history can have displaced those that only a WAL holds.
   for (const { wal } of isMixed ? scans.wals : [])
-    yield { keys: distinct(namedKeys(wal.entries({ after: 0, upTo: result.index }), 'conflict')) };
+    yield { keys: distinct(namedKeys(wal.entries({ after: 0, upTo: result.index }), 'replayed')) };
   if (!source && !audit.claim.until) yield* nameDroppedKeys(dispute);
   for (const database of scans.databases) yield* nameKeysOfDatabase(database, rivals.get(database), dispute);
 }
@@ -62,12 +63,19 @@ async function* nameKeysOfDatabase(
   const isSuspect = (isDoubtful || isUnplaced) && !isSourceDatabase(database, audit, source);
   if (!rivalry && !isSuspect) return;
   if (rivalry) yield* nameReplayedKeys(database, dispute);
-  const { different, later, sharesKey } = await compareKeys(database, rivalry, dispute);
+  const { different, later, contested, sharesKey } = await compareKeys(database, rivalry, dispute);
   // In one history, the result would have the later records of a database that is not ahead of it.
   const isForeign = rivalry ? rivalry === 'foreign' : later.length >= FOREIGN_RECORDS_MIN;
-  if (isMixed || isForeign) return yield nameKeys(different, 'conflict');
-  yield nameKeys(later, 'conflict');
-  if (isUnplaced || (isDoubtful && mayBeBranch(database, audit, sharesKey)))
+  const named = isMixed || isForeign ? different : later;
+  yield nameKeys(
+    named.filter((key) => contested.has(key)),
+    'conflict',
+  );
+  yield nameKeys(named, 'other-history');
+  if (isMixed || isForeign) return;
+  // An undamaged database that contradicts nothing is older, if the result itself has bounds.
+  const isOlder = isIntact(database) && !rivalry && (source !== undefined || audit.isBounded);
+  if (isUnplaced || (isDoubtful && !isOlder && mayBeBranch(database, audit, sharesKey)))
     yield nameKeys(different, 'other-history');
 }
 
@@ -80,16 +88,21 @@ function* nameReplayedKeys(
     yield nameWrittenKeys([member.wal], { after: source.index, upTo: result.index }, 'replayed');
 }
 
-/** Returns the `latin1` keys whose newest put in the database is not the live record of the result, and those where it is later. */
+/**
+ * Returns the `latin1` keys whose newest put in the database is not the live record of the result, and those where it is later.
+ * For the `contested` keys, both have a record at one position, and these differ.
+ */
 async function compareKeys(
   database: ScannedDatabase,
   rivalry: Rivalry | undefined,
   { audit, source, liveKeys }: Dispute,
-): Promise<{ different: string[]; later: string[]; sharesKey: boolean }> {
+): Promise<{ different: string[]; later: string[]; contested: Set<string>; sharesKey: boolean }> {
   const { result } = audit;
   const isAhead = source !== undefined && rivalry === 'later' && database.revision > result.revision;
   const newest = new Map<string, { revision: number; isEqual: boolean }>();
-  await comparePuts(database, audit, isAhead ? result.revision : 0, ({ key, revision, isEqual }) => {
+  const contested = new Set<string>();
+  await comparePuts(database, audit, isAhead ? result.revision : 0, ({ key, revision, own, isEqual }) => {
+    if (own && !isEqual) contested.add(key);
     if (revision > (newest.get(key)?.revision ?? 0)) newest.set(key, { revision, isEqual });
   });
   const live = await liveKeys();
@@ -99,7 +112,7 @@ async function compareKeys(
     if (!isEqual || head !== revision) different.push(key);
     if (!isEqual && revision >= (head ?? (rivalry ? 0 : Infinity))) later.push(key);
   }
-  return { different, later, sharesKey: different.length < newest.size };
+  return { different, later, contested, sharesKey: different.length < newest.size };
 }
 
 /**
@@ -150,7 +163,7 @@ async function* nameDroppedKeys({ audit, liveKeys }: Dispute): LossesAndLimits {
       else dropped.set(latin1(key), record.lease);
     });
     if (dropped.size > 0) await removeDeleted(dropped, audit);
-    yield nameKeys(dropped.keys(), 'conflict');
+    yield nameKeys(dropped.keys(), 'history');
   }
 }
 

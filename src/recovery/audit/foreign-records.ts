@@ -79,13 +79,11 @@ async function hasUnloggedKeys(keys: Set<string>, { ownWals, result, pacer }: Au
 /**
  * Returns the records of the result that look like damaged copies of those in a damaged database, as the `latin1` key of that
  * database by revision. Damage in another page does not explain such a difference, but a wrong SHA-256 alone does.
- * If the source `isSealed`, so does damage that is not located, because it shows that records of that database are altered.
  */
-export async function findSuspectRecords(audit: AuditCase, isSealed: boolean): Promise<Map<number, string>> {
+export async function findSuspectRecords(audit: AuditCase): Promise<Map<number, string>> {
   const suspects = new Map<number, string>();
   for (const database of audit.scans.databases) {
     if (database.damage === undefined || (database.isTreeIntact && database.hasBadDigest)) continue;
-    if (isSealed && !database.isTreeIntact && !(await database.locate())) continue;
     // The source has taken the intact pages of its own file as they are.
     if (audit.claim.source?.kind === 'filled' && audit.claim.source.path === database.name) continue;
     const [equal, altered] = [new Set<number>(), new Map<number, string>()];

@@ -123,7 +123,7 @@ export async function* auditBounds(
       if (keys.find(value, keyStart, keyEnd, false) && keys.words[keys.at + IS_DISPUTED])
         names.add(latin1(value, keyStart, keyEnd));
     });
-  yield nameKeys(names, 'conflict');
+  yield nameKeys(names, 'history');
   return trustedCount;
 }
 

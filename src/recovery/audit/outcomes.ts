@@ -20,7 +20,6 @@ import {
   placeState,
 } from '../../replay/comparison.ts';
 import { findReapplied } from '../../replay/early-rows.ts';
-import type { Loss } from '../../replay/losses.ts';
 import { requestIn } from '../../replay/shared-history.ts';
 import type { Restriction } from '../../store/apply/rejected.ts';
 import { BoltView } from '../../store/backend/bolt-view.ts';
@@ -33,10 +32,11 @@ import {
   type AuditCase,
   hasOwnWal,
   isIntact,
-  reportLoss,
-  type LossOrLimit,
   type LossesAndLimits,
+  type LossOrLimit,
   type ProvenSource,
+  reportAnyKey,
+  reportLoss,
 } from './case.ts';
 import { CompareCheck } from './compares.ts';
 import { type EntryLink, linkedEntries, linkEntries, replayLinks } from './links.ts';
@@ -109,8 +109,8 @@ async function compareUnchanged(
   return await compare();
 }
 
-function guessedAt(guessedIndex: number, message: string, kind: Loss['kind'] = 'entries'): LossOrLimit {
-  return { ...reportLoss(kind, message), guessedIndex };
+function guessedAt(guessedIndex: number, message: string): LossOrLimit {
+  return { ...reportLoss('entries', message), guessedIndex };
 }
 
 function findReappliedEntry(
@@ -212,7 +212,8 @@ function* auditComparesAfterRestart(compares: CompareCheck, audit: AuditCase): I
   if (!restart) return;
   const claim = `after entry ${restart.index}, clients expect revisions that their keys never had`;
   const message = `any key may be wrong or missing: ${claim}, so etcd has probably restarted on a WAL that had lost entries`;
-  yield restart.unmatched.size === 1 ? { doubt: claim } : guessedAt(restart.index, message, 'unproven');
+  if (restart.unmatched.size === 1) yield { doubt: claim };
+  else yield { ...reportAnyKey('unproven', message), guessedIndex: restart.index };
 }
 
 /**

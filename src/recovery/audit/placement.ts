@@ -102,8 +102,9 @@ function placeOtherHistory(placing: Placing): Loss | undefined {
   if (revision > audit.result.revision) return mayFollowGoal(placing) ? undefined : unknown;
   if (!mayDescend(audit, database) && !isMisplacedRestore(placing)) return unknown;
   // Only the comparison with a proven result can confirm an ancestor, and a salvage may have taken its records.
+  // A bounded one can have taken them only into its holes, which are a loss anyway.
   const message = `${name} is probably from before a restore, but only an undamaged database can confirm that`;
-  return isProven ? undefined : { kind: 'history', message };
+  return isProven || (audit.isBounded && isIntact(database)) ? undefined : { kind: 'history', message };
 }
 
 /** Returns whether the database was restored from an earlier state and put beside the old WAL. It is then compared like a backup. */

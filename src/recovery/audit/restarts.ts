@@ -32,7 +32,7 @@ import { EMPTY_STORE_REVISION } from '../../store/mvcc/newest-revision.ts';
 import { eachRecord } from '../../store/mvcc/records.ts';
 import type { MvccStore } from '../../store/mvcc/store.ts';
 import { schemaTraitsOf } from '../../store/schema/state.ts';
-import { type AuditCase, reportLoss, type LossesAndLimits, type ProvenSource } from './case.ts';
+import { type AuditCase, type LossesAndLimits, type ProvenSource, reportAnyKey, reportLoss } from './case.ts';
 import { hasForeignRecords } from './foreign-records.ts';
 import { type EntryLink, linkEntries, replayLinks } from './links.ts';
 import type { ScannedDatabase } from './scans.ts';
@@ -57,7 +57,7 @@ export async function* auditRestarts(audit: AuditCase, source: ProvenSource): Lo
     if (!schema || origin || index <= source.index) continue;
     if (claim.until && isAheadOfWal(database, audit)) {
       const message = `any key may be wrong: ${name} has applied entries that its WAL lacks, and is compacted`;
-      yield reportLoss('values', message);
+      yield reportAnyKey('values', message);
     }
     const links = linkEntries(history.index, { index, term: schema.term }, audit);
     if (!links || !isSameHistory(database, audit)) continue;
@@ -90,7 +90,7 @@ async function* compareWithReplay(
 ): LossesAndLimits {
   const { name } = database;
   if (await differsInKeys(database, history, audit))
-    yield reportLoss(
+    yield reportAnyKey(
       'values',
       `any key may be wrong: ${name} has other records than the WAL leads to, ${cause}`,
     );

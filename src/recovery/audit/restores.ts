@@ -18,10 +18,10 @@ import {
   type AuditCase,
   databasesBeside,
   isIntact,
-  reportLoss,
-  type LossOrLimit,
   type LossesAndLimits,
+  type LossOrLimit,
   type ProvenSource,
+  reportAnyKey,
 } from './case.ts';
 import { type EntryLink, linkedEntries, linkEntries, replayLinks } from './links.ts';
 import type { ScannedWal } from './scans.ts';
@@ -75,7 +75,7 @@ export async function* auditRestores(audit: AuditCase, source: ProvenSource): Lo
   const isRefuted = own.some((restored) =>
     statesBeside(restored, audit).some(({ revision }) => revision >= source.revision),
   );
-  if (isRefuted) yield reportLoss('history', `any key may be wrong: ${reason}`);
+  if (isRefuted) yield reportAnyKey('history', `any key may be wrong: ${reason}`);
   else yield { doubt: 'the WAL may be from another restore than the backup' };
 }
 
@@ -138,7 +138,7 @@ function* auditRestorePoint(owner: ScannedWal, sourceName: string, audit: AuditC
     if (result.revision <= restoredRevisionMax) yield { limit: otherRestore(owner, sourceName) };
     else {
       const message = `any key may be wrong: ${owner.name} has written revision ${result.revision}, but does not lead to ${sourceName}`;
-      yield reportLoss('history', message);
+      yield reportAnyKey('history', message);
     }
   }
 }

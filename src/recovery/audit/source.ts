@@ -26,11 +26,12 @@ import type { Version } from '../../store/versions.ts';
 import {
   type AuditCase,
   isIntact,
-  reportLoss,
-  nameWrittenKeys,
   type LossesAndLimits,
+  nameWrittenKeys,
   placeTree,
   type ProvenSource,
+  reportAnyKey,
+  reportLoss,
   type SourceGaps,
   type StoredState,
 } from './case.ts';
@@ -76,7 +77,7 @@ export async function* proveSource(unproven: AuditCase): LossesAndLimits<Proof> 
     return { audit: { ...audit, result: { ...result, term } }, source: { ...opened, ...gaps } };
   }
   yield nameWrittenKeys(audit.scans.wals, { after: index, upTo: result.index }, 'replayed');
-  yield reportLoss(
+  yield reportAnyKey(
     'unproven',
     `any key may be wrong or missing: the result does not provably follow from ${scan?.name ?? EMPTY_NAME} (${problem})`,
   );

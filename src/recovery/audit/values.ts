@@ -33,11 +33,12 @@ import {
   type AuditCase,
   type CheckedSource,
   isIntact,
-  reportLoss,
-  nameKeys,
-  type LossOrLimit,
   type LossesAndLimits,
+  type LossOrLimit,
+  nameKeys,
   type ProvenSource,
+  reportAnyKey,
+  reportLoss,
 } from './case.ts';
 import { findSuspectRecords } from './foreign-records.ts';
 import type { ScannedWal } from './scans.ts';
@@ -69,7 +70,7 @@ export async function* auditValues(audit: AuditCase, source: CheckedSource): Los
   const isConfirmed = confirmedRevision >= revision;
   // A SHA-256 does not decide between two copies, because the member may have been damaged before the backup.
   const isSealed = scan.isSealed && isIntact(scan);
-  const suspects = isConfirmed ? new Map<number, string>() : await findSuspectRecords(audit, isSealed);
+  const suspects = isConfirmed ? new Map<number, string>() : await findSuspectRecords(audit);
   if (isSealed && suspects.size === 0) return 0;
   const spans = isConfirmed ? [] : spansOfSource(audit, source);
   const puts = await PutDigests.read(spans, audit.pacer);
@@ -91,7 +92,7 @@ export async function* auditValues(audit: AuditCase, source: CheckedSource): Los
   // Without a WAL, only a later copy shows that a damaged file has lost no key.
   const hasAllKeys = (!puts.isEmpty && audit.ownWals.size > 0) || isConfirmed;
   if (damage !== undefined && !source.locatedDamage && (uncoveredCount > 0 || !hasAllKeys))
-    yield reportLoss(
+    yield reportAnyKey(
       'values',
       `a value may be wrong: ${name} is damaged (${damage}), and nothing confirms ${plural(uncoveredCount, 'value')}`,
     );

@@ -129,7 +129,7 @@ export async function repairHistory(job: RepairJob): Promise<Repaired> {
     const isOld = record.main <= job.compactRevision;
     // A record that the compaction deleted shows that the earlier records of its key are obsolete too.
     if (set.isCompacted(record)) view.isTombstone = true;
-    else if (isOld && set.isDisputed(record)) record.doubt = 'conflict';
+    else if (isOld && set.isDisputed(record)) record.doubt = 'may-be-deleted';
     // An estimate, or a stale or damaged page, must not override a record that is known to have survived the compaction.
     const isUnproven = record.origin.by !== 'WAL' || record.doubt !== undefined;
     const mayBeWrong = record.doubt === 'replayed' || (isUnproven && !set.mayHaveStaleLeaf);

@@ -246,7 +246,7 @@ function describeUnreached({ records }: RecordSet, trees: readonly StateTree[], 
 /** Returns a loss for a backup with a damaged small bucket. Its SHA-256 would have shown any other damage, and now cannot. */
 function describeUnconfirmed({ name, hasDigest, digest }: InputDatabase): Loss[] {
   const message = `a value may be wrong or old: the SHA-256 of ${name} does not confirm its records`;
-  return hasDigest && digest !== 'good' ? [{ kind: 'values', message }] : [];
+  return hasDigest && digest !== 'good' ? [{ kind: 'values', message, isOfAnyKey: true }] : [];
 }
 
 function describeHoles(

@@ -308,7 +308,7 @@ describe('edit of a data directory', () => {
   test('rejects a member whose WAL has lost committed entries', async (t) => {
     const file = copyFixture(scratch(t), '3.6');
     appendTo(file, (writer) => writer.state({ term: 2, vote: 0n, commit: 34 }));
-    await assert.rejects(edit({ file }, SHRINK), { code: 'log.start', message: /entries are lost/ });
+    await assert.rejects(edit({ file }, SHRINK), { code: 'log.tail', message: /entry 34 is missing/ });
   });
 
   test('refuses a member with v2 keys in its WAL or its raft snapshot', async (t) => {

@@ -10,7 +10,7 @@ import { leaseKey } from '../../../src/store/apply/leases.ts';
 import { encodeRevision } from '../../../src/store/mvcc/record.ts';
 import { mapDatabase } from '../../fuzz/database-map.ts';
 import { grant, put } from '../../store/apply/state-machine.ts';
-import { text } from '../../store/database-builder.ts';
+import { sealed, text } from '../../store/database-builder.ts';
 import { recoverGraded } from '../../support/graded-recovery.ts';
 import { scratch } from '../../support/scratch.ts';
 import { databasePath, SimulatedMember, walPath } from '../../support/simulated-member.ts';
@@ -181,4 +181,35 @@ test('doubts an uncovered value if a damaged database has another copy of it', a
   const newer = await member.directory({ database, firstIndex: 10 });
   const { losses } = await recoverGraded([older, newer], {}, plainContext());
   assert.match(losses.map(({ message }) => message).join(), /another copy of 1 value/);
+});
+
+test('names a key in which a backup differs from a database with damage that cannot be located', async (t) => {
+  const member = await SimulatedMember.start(t);
+  member.apply(put('iban', 'DE-1000'), ...puts(300));
+  const right = await member.commit();
+  const wrong = Buffer.from(right);
+  wrong.write('DE-9000', wrong.indexOf('DE-1000'));
+  const { records } = mapDatabase(right);
+  const [from, to] = [150, 290].map((at) => records[at]!.valueStart - (records[at]!.valueStart % 4096));
+  const copies = {
+    misplaced: Buffer.concat([
+      right.subarray(0, to! + 8),
+      right.subarray(from! + 8, from! + 4096),
+      right.subarray(to! + 4096),
+    ]),
+    metaless: Buffer.from(right).fill(0, 0, 8192),
+  };
+  const backup = join(scratch(t), 'backup.db');
+  writeFileSync(backup, sealed(wrong));
+  for (const [name, bytes] of Object.entries(copies)) {
+    const copy = join(scratch(t), `${name}.db`);
+    writeFileSync(copy, bytes);
+    const { verdict, affected } = await recoverGraded([backup, copy], {}, plainContext());
+    const named = affected.find(({ doubt }) => doubt === 'conflict')?.examples.map(({ key }) => key);
+    assert.deepEqual(
+      [verdict, named?.map((key) => Buffer.from(key).toString())],
+      ['PARTIAL', ['iban']],
+      name,
+    );
+  }
 });

@@ -70,7 +70,7 @@ for (const [name, changes] of Object.entries(EDITS)) {
     assert.ok((await verify(dataDir)).findings.some(({ code }) => code === 'agreement.origin'));
     await assert.rejects(plan(dataDir), { code: 'recover.nothing' });
     const output = join(scratch(t), 'out.db');
-    await assert.rejects(saveSnapshot({ dataDir, output }, context), { code: 'agreement.origin' });
+    await assert.rejects(saveSnapshot({ dataDir, output }, context), { code: 'recover.nothing' });
   });
 }
 
