@@ -1,4 +1,4 @@
-/** Reads the options that select the etcd of a host, and takes connection settings from it. */
+/** Reads the options that select and examine the etcd of a host, and takes connection settings from it. */
 import { basename } from 'node:path';
 import type { EndpointOptions } from '../client/with-client.ts';
 import type { Context } from '../context.ts';
@@ -11,8 +11,6 @@ import type { HostOptions } from './find.ts';
 import { flagText } from '../ui/flags.ts';
 import { step } from '../base/text/step.ts';
 import { sh } from '../base/text/shell.ts';
-
-export type { HostOptions };
 
 /** The options of a function that writes to a cluster. It uses the host's etcd only on request. */
 export interface OptionalHostOptions extends HostOptions {

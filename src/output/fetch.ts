@@ -25,8 +25,6 @@ import { OutputFile } from './file.ts';
 import { detectOutputForm } from './name.ts';
 import { assertBackupUndamaged } from './write-backup.ts';
 
-export type { EndpointOptions };
-
 export interface FetchOptions extends Omit<EndpointOptions, 'fallbacks'> {
   /** Path of the backup to create. It must not exist, unless `canReplace` is set. `-` is stdout, and `.gz` is gzip. */
   output: string;

@@ -50,7 +50,4 @@ export function toStateOptions(options: InputOptions, { notice }: Context): Stat
 }
 
 /** The options of the functions that list members, alarms and metadata. */
-export interface SchemaOptions extends RunOptions, DamageOptions {
-  /** WAL directory, if it is outside the data directory. */
-  walDir?: string | undefined;
-}
+export interface SchemaOptions extends KeyReadOptions {}

@@ -22,6 +22,7 @@ import { CorruptError, type Finding, RefusedError, ToolError, UsageError } from 
 import { startEncryption } from '../../format/archive/age.ts';
 import { exceedsRatio } from '../../format/archive/archive.ts';
 import { formatId } from '../../format/ids.ts';
+import type { HostOptions } from '../../host/find.ts';
 import { Root } from '../../host/root.ts';
 import { type BackupName, describeFall, formatBackupName, parseBackupName } from '../../input/backup-name.ts';
 import type { Context } from '../../context.ts';
@@ -43,7 +44,7 @@ import { packBackup } from './packing.ts';
 import { planRetention } from './retention.ts';
 import type { ConnectionOptions } from '../../ui/connection-flags.ts';
 import { flagText } from '../../ui/flags.ts';
-import { type HostOptions, readConnectionOrHost, readHostOptions } from '../../host/options.ts';
+import { readConnectionOrHost, readHostOptions } from '../../host/options.ts';
 import type { RunOptions } from '../../ui/options.ts';
 import { streamBackup } from '../../output/fetch.ts';
 import { hintSteps, step } from '../../base/text/step.ts';

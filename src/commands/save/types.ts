@@ -1,7 +1,7 @@
 /** The options and the result of `snapshot save`. */
+import type { HostOptions } from '../../host/find.ts';
 import type { Version } from '../../store/versions.ts';
 import type { ConnectionOptions } from '../../ui/connection-flags.ts';
-import type { HostOptions } from '../../host/options.ts';
 import type { RunOptions } from '../../ui/options.ts';
 
 /** The options of `save`. Without `dataDir` and `endpoints`, it saves the etcd of this host. */

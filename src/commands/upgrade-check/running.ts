@@ -11,10 +11,11 @@ import type { VerifyReport } from '../../check/report.ts';
 import { verify } from '../../check/verify.ts';
 import type { Context } from '../../context.ts';
 import { ToolError } from '../../errors.ts';
+import type { HostOptions } from '../../host/find.ts';
 import { writeConsistentCopy } from '../../input/consistent-copy.ts';
 import type { ConnectionOptions } from '../../ui/connection-flags.ts';
 import { flagText } from '../../ui/flags.ts';
-import { type HostOptions, readConnectionOrHost } from '../../host/options.ts';
+import { readConnectionOrHost } from '../../host/options.ts';
 import type { UpgradeInput } from '../../inspect/upgrade-input.ts';
 
 /** The options that lead to the running member. */
