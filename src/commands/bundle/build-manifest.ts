@@ -14,7 +14,7 @@ import { checkFacts, hashFacts } from '../../check/manifest-facts.ts';
 import type { VerifyReport } from '../../check/report.ts';
 import { listVerifyWarnings } from '../../check/verdict-text.ts';
 import { verify } from '../../check/verify.ts';
-import { CorruptError, ignoreDamage, ignoreDataError, isDataError } from '../../errors.ts';
+import { CorruptError, ignoreDataError, isDataError } from '../../errors.ts';
 import { listSegments } from '../../format/wal/reader.ts';
 import type { Context } from '../../context.ts';
 import type { OpenedInput } from '../../input/input.ts';
@@ -269,7 +269,7 @@ async function computeHash(
 ): Promise<BundleHash | undefined> {
   try {
     // A wrong SHA-256 is already in `damage`.
-    const options = { onFinding: ignoreDamage };
+    const options = { onFinding: () => {} };
     const { hash, hashRevision, compactRevision } = await hashkvCommand.callWithin(
       database,
       options,

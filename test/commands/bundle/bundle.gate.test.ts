@@ -268,6 +268,17 @@ test('rejects a damaged input, or records the damage in the manifest', async (t)
   await assert.rejects(bundle(dataDir, join(folder, 'y.tar.gz')), { name: 'CorruptError' });
 });
 
+test('records the hash of the keys if only the SHA-256 is wrong', async (t) => {
+  const folder = scratch(t);
+  const intact = fixture('snap/snap-3.6.db');
+  const backup = readFileSync(intact);
+  backup[backup.length - 1]! ^= 1;
+  const path = join(folder, 'damaged.db');
+  writeFileSync(path, backup);
+  const { manifest } = await bundle(path, join(folder, 'x.tar.gz'), { acceptLoss: true });
+  assert.equal(manifest.hashKv?.hash, (await hashkv(intact, {}, plainContext())).hash);
+});
+
 test('fails if the input changes while it is bundled', async (t) => {
   const folder = scratch(t);
   const dataDir = smallMember(folder, '3.6');
