@@ -47,7 +47,7 @@ export interface RecoveryOptions {
   ignoreClusterId?: boolean | undefined;
 }
 
-export interface PlanOptions extends RecoveryOptions {
+export interface PlannerOptions extends RecoveryOptions {
   /** Takes the base from a member's own database, even if that needs a salvage. Backups still fill its holes. */
   prefersMembers?: boolean;
 }
@@ -86,7 +86,7 @@ const UNREACHABLE: readonly ErrorCode[] = ['recover.nothing', 'recover.until', '
 /** Throws `recover.nothing` if no state can be built, and `agreement.cluster` for the files of different clusters. */
 export async function planRecovery(
   { databases, wals, derived, warnings }: RecoveryInputs,
-  options: PlanOptions,
+  options: PlannerOptions,
   pacer: Pacer,
 ): Promise<RecoveryPlan> {
   const originIndex = ({ origin }: InputDatabase): number => origin!.consistentIndex;
@@ -148,7 +148,7 @@ type UsedInputs = Pick<RecoveryInputs, 'databases' | 'wals' | 'derived' | 'warni
 /** Plans the recovery. If a restored member has compacted the goal, applies its WAL to the backup of the restore instead. */
 async function planOrUseRestore(
   inputs: UsedInputs,
-  options: PlanOptions,
+  options: PlannerOptions,
   pacer: Pacer,
 ): Promise<RecoveryPlan> {
   const tryPlan = (databases: InputDatabase[]): Promise<RecoveryPlan | ToolError> =>
@@ -170,7 +170,7 @@ async function planOrUseRestore(
   return plan;
 }
 
-async function planFrom(inputs: UsedInputs, options: PlanOptions, pacer: Pacer): Promise<RecoveryPlan> {
+async function planFrom(inputs: UsedInputs, options: PlannerOptions, pacer: Pacer): Promise<RecoveryPlan> {
   const planning = await startPlanning(inputs, options, pacer);
   const { until, keepTail, targetVersion } = options;
   const { goal, message, searched } = await findGoal(until, planning);
@@ -304,7 +304,7 @@ function startOfGap(
 
 async function startPlanning(
   { databases: found, wals, derived, warnings }: UsedInputs,
-  options: PlanOptions,
+  options: PlannerOptions,
   pacer: Pacer,
 ): Promise<Planning> {
   const newestTree = ({ live, older }: InputDatabase): InputDatabase['live'] => live ?? older;

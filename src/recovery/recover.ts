@@ -35,7 +35,7 @@ import { type Audit, auditResult } from './audit/audit.ts';
 import { InputFacts } from './facts.ts';
 import { RecoveryInputs } from './inputs/inputs.ts';
 import { DifferentHistories } from './pages/record-set.ts';
-import { type PlanOptions, planRecovery, type RecoveryOptions, type RecoveryPlan } from './plan.ts';
+import { type PlannerOptions, planRecovery, type RecoveryOptions, type RecoveryPlan } from './plan.ts';
 import { type AffectedKey, distinct, groupByUncertainty, type Loss, LOSS_KINDS } from '../replay/losses.ts';
 import { describeRanges, subtractRanges } from '../replay/ranges.ts';
 import type { BackendView } from '../store/backend/backend.ts';
@@ -373,7 +373,7 @@ function findDowngradedVersion({ clusterVersion, storageVersion }: SchemaState):
 async function planAndAudit(
   recoveryInputs: RecoveryInputs,
   inputs: readonly OpenedInput[],
-  options: OpenedOptions & PlanOptions,
+  options: OpenedOptions & PlannerOptions,
   context: Parameters<typeof auditResult>[2],
 ): Promise<{ plan: RecoveryPlan; audit: Audit }> {
   const plan = await planRecovery(recoveryInputs, options, context.facts.pacer);
@@ -386,7 +386,7 @@ async function planAndAudit(
     inputs,
     context,
   );
-  // If nothing ties a backup to the WAL, the intact pages of the member's own database may still bound the loss.
+  // If nothing proves the same history for a backup and the WAL, the intact pages of the member's own database may still bound the loss.
   const hasMember = recoveryInputs.databases.some(({ member }) => member);
   if (plan.base.kind === 'backup' && !options.prefersMembers && hasMember && !until && !isBounded(audit)) {
     const own = await planAndAudit(
