@@ -432,7 +432,7 @@ test('reports a role that the WAL has deleted', async (t) => {
   const member = await memberWith(t, ...puts(3), { authRoleAdd: { name: 'fired' } });
   member.misapply({ authRoleDelete: { role: 'fired' } });
   const { losses } = await run(t, [await member.directory({ firstIndex: 4 })]);
-  assert.match(losses[0]!.message, /role "fired" contradicts entry 7/);
+  assert.match(losses[1]!.message, /role "fired" contradicts entry 7/);
 });
 
 test('includes the role that was added just before a deletion', async (t) => {

@@ -52,7 +52,7 @@ test('reports a key that survived a compaction twice', async (t) => {
     'latin1',
   );
   const { losses } = await plan(fileOf(t, 'db', database));
-  assert.match(losses[0]!.message, /revision 3 contradicts the history/);
+  assert.match(losses[1]!.message, /revision 3 contradicts the history/);
 });
 
 test('scans the pages if bucket key leads to the root page of an old commit', async (t) => {
@@ -123,7 +123,7 @@ test('does not adapt the tombstone of a revocation to a damaged key', async (t) 
   const database = await member.commit();
   database.write('V', database.indexOf('victim', mapDatabase(database).records[0]!.valueStart));
   const { losses } = await plan(await member.directory({ database, firstIndex: 7 }));
-  assert.match(losses[0]!.message, /revision 7 contradicts the history/);
+  assert.match(losses[1]!.message, /revision 7 contradicts the history/);
 });
 
 test('does not use the older meta page if the last commit contradicts a record that both share', async (t) => {
