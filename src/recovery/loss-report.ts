@@ -136,7 +136,7 @@ export async function reportLosses(result: Attempt, inputs: ReadableInputs): Pro
     warnings: [
       ...damage,
       ...result.warnings,
-      ...(behindGap
+      ...(behindGap?.isCompacted
         ? [
             `the intact entries up to ${behindGap.upTo} were applied too, and the result is compacted above every revision that they name`,
           ]

@@ -7,7 +7,7 @@ import type { Source } from '../base/fs/source.ts';
 import { plural } from '../base/text/humanize.ts';
 import type { Pacer } from '../base/work/pacer.ts';
 import { countWrites } from '../check/agreement/writes.ts';
-import { CorruptError, type Finding, findingOf } from '../errors.ts';
+import { CorruptError, type ErrorCode, type Finding, findingOf } from '../errors.ts';
 import { BoltFile } from '../format/bolt/file.ts';
 import { listMemberFiles, parseSnapIndex } from '../input/member-files.ts';
 import type { OpenedInput } from '../input/input.ts';
@@ -19,6 +19,8 @@ import { describeAmbiguous } from '../replay/uncertain-requests.ts';
 import { type Database, databaseIn } from '../store/database.ts';
 import { emptyDatabase } from '../store/empty-database.ts';
 import { describeUnused } from '../store/schema/origin.ts';
+import type { Loss } from '../replay/losses.ts';
+import { STALE_KEYS } from '../store/mvcc/records.ts';
 import type { RecoveryBaseKind } from './claim.ts';
 import { InputFacts } from './facts.ts';
 import { RecoveryInputs } from './inputs/inputs.ts';
@@ -67,10 +69,11 @@ export async function planMember(
   try {
     const read = await RecoveryInputs.read(inputs, facts);
     files = read;
-    const plan = await planRecovery(read, options, pacer);
+    const plan = await planRecovery(read, { ...options, keepsGaps: true }, pacer);
     const { wal } = read.wals.find(({ path }) => path === walDir)!;
-    const warnings = [...plan.warnings, ...describeOutcomes(plan, wal, options)];
-    const damage = await listDamage(plan, read, member, pacer);
+    const damage = [...(await listDamage(plan, read, member, pacer)), ...listForcedLoss(plan, wal, member)];
+    const isNew = (warning: string): boolean => damage.every(({ message }) => !warning.includes(message));
+    const warnings = [...plan.warnings.filter(isNew), ...describeOutcomes(plan, wal, options)];
     const isCurrent = warnings.length + damage.length === 0 && wal.lastIndex <= plan.base.index!;
     return {
       plan,
@@ -123,17 +126,17 @@ async function listDamage(
   const found = [plan.obstacle, own?.damage].flatMap((error) => (error ? findingOf(error) : []));
   for (const { name, origin } of files.derived.filter((database) => database.member))
     found.push({ ...lossy(describeUnused(name, origin!)), code: 'agreement.origin' });
-  found.push(...plan.losses.map(({ message }) => lossy(message)));
+  found.push(...plan.losses.map((loss) => findingOfLoss(loss, member.name)));
   if (!plan.claim.source)
     return found.length > 0 ? found : [lossy('the state is built from salvaged records')];
-  const endLoss = describeEndLoss(plan, files, member);
+  const endLoss = findMissingEntries(plan, files, member);
   return endLoss
     ? [...found, lossy(`writes after revision ${plan.revision} may be lost: ${endLoss}`)]
     : found;
 }
 
 /** Returns the reason why the member may have committed entries after those of the plan. */
-function describeEndLoss(
+function findMissingEntries(
   plan: RecoveryPlan,
   { wals }: RecoveryInputs,
   member: OpenedInput,
@@ -164,12 +167,25 @@ function describeOutcomes(
       schemaOfView(rows, base.path, () => {}),
       wal,
     );
-  const warnings = describeAmbiguous(replay, version);
-  if (base.kind !== 'database' && replay.from < wal.lastForcedIndex)
-    warnings.push(
-      `--force-new-cluster may have dropped acknowledged writes from the WAL, up to entry ${wal.lastForcedIndex}`,
-    );
-  return warnings;
+  return describeAmbiguous(replay, version);
+}
+
+/** Only the member's own database has the writes that `--force-new-cluster` has replaced in the WAL. */
+function listForcedLoss({ base, replay }: RecoveryPlan, wal: EffectiveWal, { name }: OpenedInput): Finding[] {
+  if (!replay || base.kind === 'database' || replay.from >= wal.lastForcedIndex) return [];
+  const message = `--force-new-cluster may have dropped acknowledged writes from the WAL, up to entry ${wal.lastForcedIndex}`;
+  return [{ code: 'wal.entry.gap', severity: 'lossy', where: { file: name }, message }];
+}
+
+const LOSS_CODES: Partial<Record<Loss['kind'], ErrorCode>> = {
+  entries: 'wal.entry.gap',
+  'later-writes': 'log.tail',
+};
+
+function findingOfLoss({ kind, message, revisions }: Loss, file: string): Finding {
+  const code = revisions ? 'mvcc.gap' : (LOSS_CODES[kind] ?? 'agreement.state');
+  const consequence = kind === 'revisions' ? `; ${STALE_KEYS}` : '';
+  return { code, severity: 'lossy', where: { file }, message: message + consequence };
 }
 
 /** Returns one sentence each for the entries that were applied to the base, and for those that were skipped. */

@@ -50,6 +50,8 @@ export interface RecoveryOptions {
 export interface PlannerOptions extends RecoveryOptions {
   /** Takes the base from a member's own database, even if that needs a salvage. Backups still fill its holes. */
   prefersMembers?: boolean;
+  /** Keeps the history before a loss. Only a result that etcd will serve needs a compaction there, for its watchers. */
+  keepsGaps?: boolean;
 }
 
 export interface RecoveryPlan extends LossReport {
@@ -233,8 +235,9 @@ function findObstacle(attempt: Attempt, { databases, wals, isMixed }: Planning):
   const used = databases.find(({ name }) => name === path);
   const database = used ?? databases[0];
   if (!database) {
-    const { wal } = wals[0]!;
-    return wal.whyIncomplete === undefined ? undefined : cannotRebuild('there is no database', path, wal);
+    const { wal, damage } = wals[0]!;
+    const isPurged = wal.whyIncomplete !== undefined && !damage;
+    return isPurged ? cannotRebuild('there is no database', path, wal) : undefined;
   }
   if (database.member && wals.length === 0) return noSegments(database.member.walDir);
   const misfit = isMixed || kind === 'older meta page' ? undefined : used?.walMisfit;
@@ -333,7 +336,7 @@ async function startPlanning(
   const applied = trees.map((tree) => ({ index: tree!.index!, term: tree!.schema.term }));
   const version = detectDataVersion(schema, wals[0]?.wal, '3.5');
   const readable = { databases, wals, wal: new MergedWal(wals, applied), version, pacer };
-  const { targetVersion = version, keepTail = false } = options;
+  const { targetVersion = version, keepTail = false, keepsGaps = false } = options;
   const candidates = (await listCandidates(readable)).filter(
     ({ isLoneFile }) => !(isLoneFile && options.prefersMembers),
   );
@@ -342,6 +345,7 @@ async function startPlanning(
     candidates,
     targetVersion,
     keepTail,
+    keepsGaps,
     derived,
     isMixed: foreign !== undefined,
   };

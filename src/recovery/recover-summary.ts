@@ -150,17 +150,15 @@ function summarizeLosses({ losses, affected }: Pick<RecoverReport, 'losses' | 'a
   const lostEntries = entryCount > 0 ? [`${plural(entryCount, 'WAL entry', 'WAL entries')} lost`] : [];
   // An amount of keys or revisions would read as a bound.
   if (losses.some(({ isOfAnyKey }) => isOfAnyKey)) return ['any key may be wrong or missing', ...lostEntries];
-  const countKeys = (isSupplied: boolean): number =>
-    affected.reduce(
-      (sum, { doubt, count }) => sum + ((doubt === 'may-be-deleted') === isSupplied ? count : 0),
-      0,
-    );
-  const [uncertainCount, suppliedCount] = [countKeys(false), countKeys(true)];
+  const suppliedCount = losses.reduce((sum, loss) => sum + (loss.suppliedCount ?? 0), 0);
+  // The keys that an older input has filled in lie within the lost revisions.
+  const uncertain = affected.filter(({ doubt }) => doubt !== 'may-be-deleted' || suppliedCount === 0);
+  const uncertainCount = uncertain.reduce((sum, { count }) => sum + count, 0);
   const amounts = [
     ...describeLostPages(losses.filter(isOfPages)),
+    ...(suppliedCount > 0 ? [`${plural(suppliedCount, 'record')} filled in from other copies`] : []),
     ...lostEntries,
     ...(uncertainCount > 0 ? [`${plural(uncertainCount, 'key')} uncertain`] : []),
-    ...(suppliedCount > 0 ? [`${plural(suppliedCount, 'key')} filled in from an older input`] : []),
   ];
   const kinds = [...new Set(losses.map(({ kind }) => kind))];
   const stated = amounts.length === 0 ? kinds : kinds.filter((kind) => UNCOUNTED_KINDS.includes(kind));

@@ -38,6 +38,7 @@ export interface ReplayJob {
   version: Version;
   targetVersion: Version;
   keepTail: boolean;
+  keepsGaps: boolean;
   /** Leaves the records in place that a compaction in the WAL would delete. */
   keepsHistory?: boolean;
   pacer: Pacer;

@@ -184,8 +184,7 @@ export async function readOpenedState<T>(
   const copy = isLive && !hasDigest(files) ? await openConsistentCopy(files.database, context) : undefined;
   // A concurrent writer can cause false findings, so they are held back until the input is known to be unchanged.
   const findings = new Damage(copy || files.kind === 'backup' ? report : undefined);
-  const member =
-    files.walDir !== undefined && !isLive ? await tryMember(input, options, findings) : undefined;
+  const member = files.walDir !== undefined && !isLive ? await tryMember(input, findings) : undefined;
   using opened = member ?? withoutWal(copy ?? openDatabase(files.database));
   const { database } = opened;
   // The planner has checked the SHA-256 of a member's database.
@@ -239,21 +238,11 @@ function hasDigest({ kind, database: path }: InputPaths): boolean {
 }
 
 /** Plans the state of a stopped member. If it has a database but no state, reports the reason to `damage` and returns undefined. */
-async function tryMember(
-  input: OpenedInput,
-  { revision, until }: StateOptions,
-  damage: Damage,
-): Promise<MemberPlan | undefined> {
+async function tryMember(input: OpenedInput, damage: Damage): Promise<MemberPlan | undefined> {
   // A single file needs no planner, so it is loaded only here.
   const { planMember } = await import('./member-state.ts');
-  const pacer = new Pacer({ signal: input.context.signal });
-  const point = until ?? (revision ? { revision } : undefined);
   try {
-    const member = await planMember([input], {}, pacer);
-    if (member.plan.claim.source || !point) return member;
-    // A salvage gives up the history before its losses, so it must end at the point itself.
-    member[Symbol.dispose]();
-    return await planMember([input], { until: point }, pacer);
+    return await planMember([input], {}, new Pacer({ signal: input.context.signal }));
   } catch (error) {
     if (!isDataError(error) || error instanceof UnsupportedError || !isThere(input.files.database))
       throw error;
@@ -355,18 +344,15 @@ async function openState(
   if (origin?.isNewer) context.notice?.(`${path} is in doubt: ${origin.doubt}`);
   const inputFlags = sh`${context.inputFlags ?? ''}${walDir === undefined ? '' : sh` --wal-dir ${argument(walDir)}`}`;
   const pacer = new Pacer({ signal: context.signal });
-  const planned =
-    member?.plan.until === undefined ? undefined : { revision: current, message: member.plan.until };
   const point =
     until &&
-    (planned ??
-      (await (
-        await import('../replay/until.ts')
-      ).resolveInMember(
-        until,
-        { rows: stored, revision: current, compactRevision, pacer },
-        { wal: member?.wal, path: isLive ? 'STOPPED-MEMBER' : path, inputFlags },
-      )));
+    (await (
+      await import('../replay/until.ts')
+    ).resolveInMember(
+      until,
+      { rows: stored, revision: current, compactRevision, pacer },
+      { wal: member?.wal, path: isLive ? 'STOPPED-MEMBER' : path, inputFlags },
+    ));
   if (point && !('revision' in until)) context.notice?.(`reading at ${point.message}`, 'routine');
   const revision = point?.revision ?? asked;
   assertHeldRevision(revision, {

@@ -41,6 +41,8 @@ export interface Loss {
   entries?: readonly RevisionRange[];
   /** Highest number of records that `revisions` can have lost, if the pages prove one. */
   recordCountMax?: number;
+  /** Number of records of `revisions` that the result has from free pages, a WAL or another input. */
+  suppliedCount?: number;
   /** Whether nothing bounds the loss, so that any key may be wrong or missing. */
   isOfAnyKey?: true;
 }

@@ -167,6 +167,9 @@ test('reads an earlier revision of a member that has lost a later page', async (
     const { exitCode, stdout, stderr } = await runCommand(['kv', 'get', dataDir, 'a', ...flags]);
     assert.deepEqual([exitCode, stdout], [3, `a\n${value}\n`], stderr);
   }
+  const { stdout, stderr } = await runCommand(['kv', 'history', dataDir, 'a']);
+  assert.match(stdout, /old[^]*new/);
+  assert.equal(stderr.match(/zeroed or overwritten/g)?.length, 1);
 });
 
 test('does not replace a database with the state of a shorter WAL', async (t) => {

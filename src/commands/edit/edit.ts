@@ -288,7 +288,8 @@ async function openMember(input: OpenedInput, { acceptLoss }: FileOptions, pacer
 }
 
 function assertEditable({ plan, damage: [damage] }: MemberPlan, { name, walDir }: OpenedInput): void {
-  if (!damage && plan.base.kind !== 'empty database' && plan.base.kind !== 'older meta page') return;
+  // The audit judges the end of the WAL, whose loss the operator can accept.
+  if (plan.claim.source?.kind === 'live' && !plan.obstacle) return;
   throw new CorruptError(damage?.code ?? 'log.start', damage?.message ?? `${name} has no usable database`, {
     where: damage?.where ?? { file: name },
     hint: step(

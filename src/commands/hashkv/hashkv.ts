@@ -47,13 +47,15 @@ export async function hashkv(path: string, options: HashkvOptions, context: Cont
 async function hashMember(input: OpenedInput, { rev = 0 }: HashkvOptions): Promise<HashkvResult> {
   const { name: path, context } = input;
   // The planner is imported here, because it is not needed to hash a single file.
-  const { planMember } = await import('../../recovery/member-state.ts');
+  const { assertExact, planMember } = await import('../../recovery/member-state.ts');
   const pacer = new Pacer({ signal: context.signal, progress: context.progress?.('hashing') });
   using member = await planMember([input], {}, pacer);
   const { plan, database, damage, warnings, notes } = member;
   // The hash of a rebuilt state would hide that etcd serves other data.
+  assertExact(member);
   damage.forEach(throwDamage);
-  for (const line of [...warnings, ...notes]) context.notice?.(`${path}: ${line}`, 'routine');
+  for (const line of [...warnings, ...notes.map((note) => `${path}: ${note}`)])
+    context.notice?.(line, 'routine');
   const leaves = plan.replay
     ? new GatheredLeaves(plan.rows, { name: path, buckets: BUCKETS })
     : database.bolt;

@@ -73,8 +73,12 @@ async function* nameKeysOfDatabase(
   );
   yield nameKeys(named, 'other-history');
   if (isMixed || isForeign) return;
-  // An undamaged database that contradicts nothing is older, if the result itself has bounds.
-  const isOlder = isIntact(database) && !rivalry && (source !== undefined || audit.isBounded);
+  // An undamaged database that contradicts nothing is older, if the result itself has bounds or begins at a later backup.
+  const { source: claimed, restoredFrom } = audit.claim;
+  const basePath = claimed && claimed.kind !== 'empty' ? claimed.path : restoredFrom;
+  const base = audit.scans.databases.find(({ name }) => name === basePath);
+  const hasBounds = source !== undefined || audit.isBounded || database.revision <= (base?.revision ?? 0);
+  const isOlder = isIntact(database) && !rivalry && hasBounds;
   if (isUnplaced || (isDoubtful && !isOlder && mayBeBranch(database, audit, sharesKey)))
     yield nameKeys(different, 'other-history');
 }

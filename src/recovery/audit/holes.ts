@@ -93,17 +93,23 @@ export async function* auditBounds(
   { intactRows, holes, buckets, finishedRevision = -1 }: LocatedDamage & { intactRows: BackendView },
   { claim, result, pacer }: Pick<AuditCase, 'claim' | 'result' | 'pacer'>,
 ): LossesAndLimits<number> {
-  const isFilled = (hole: Hole): boolean => {
+  const countSupplied = (hole: Hole): number => {
     const rows = result.rows.scan('key', { from: hole.before, to: hole.after });
-    return Array.from(rows, ({ key }) => isInHole(key, hole)).includes(true);
+    return Array.from(rows, ({ key }) => isInHole(key, hole)).filter(Boolean).length;
   };
   // A record from elsewhere may be one that the compaction has deleted.
-  const compacted = holes.filter((hole) => hole.last <= finishedRevision && !isFilled(hole));
+  const compacted = holes.filter((hole) => hole.last <= finishedRevision && countSupplied(hole) === 0);
   for (const kind of ['compacted-keys', 'lost-pages'] as const) {
     const some = kind === 'compacted-keys' ? compacted : holes.filter((hole) => !compacted.includes(hole));
     const count = some.reduce((sum, { recordCountMax = Infinity }) => sum + recordCountMax, 0);
+    // The records in an open end include those of later entries.
+    const suppliedCount = some.reduce((sum, hole) => sum + (hole.after ? countSupplied(hole) : 0), 0);
+    const amounts = {
+      ...(count < Infinity && { recordCountMax: count }),
+      ...(suppliedCount > 0 && { suppliedCount }),
+    };
     for (const loss of lossesIn(kind, holeRevisions(some, result.revision)))
-      yield { loss: count < Infinity ? { ...loss, recordCountMax: count } : loss };
+      yield { loss: { ...loss, ...amounts } };
   }
   for (const bucket of buckets)
     yield reportLoss('bucket', `bucket ${bucket} has a damaged page, so its rows may be missing or old`);

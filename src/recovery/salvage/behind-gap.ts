@@ -35,6 +35,7 @@ export interface BehindGap extends EntryRange {
   /** Indexes of the entries that no WAL holds. */
   missing: RevisionRange[];
   revision: number;
+  isCompacted: boolean;
 }
 
 /**
@@ -44,7 +45,7 @@ export interface BehindGap extends EntryRange {
 export async function replayBehindGap(
   { rows, point }: { rows: Overlay; point: AppliedPoint | undefined },
   after: number,
-  job: LenientJob & { keepTail: boolean },
+  job: LenientJob & { keepTail: boolean; keepsGaps: boolean },
 ): Promise<BehindGap | undefined> {
   const { wal, keepTail } = job;
   const { members } = schemaOfView(rows, 'the result', () => {});
@@ -64,12 +65,13 @@ export async function replayBehindGap(
   if (countWrites(entries()) === 0) return undefined;
   if (after !== point?.index) liftLaterRestrictions(rows, entries());
   const { keys, missing, last } = await applyLeniently(rows, entries(), { after }, job);
+  if (job.keepsGaps) return { after, upTo, missing, revision: keys.revision, isCompacted: false };
   const revision = keys.revision + countRevisions(missing) + (wal.lastIndex - last) + 1;
   keys.revision = revision;
   keys.compact(revision).finish();
   // As after `--bump-revision`, an empty record holds the revision.
   rows.put('key', encodeRevision(revision, 0), new Uint8Array());
-  return { after, upTo, missing, revision };
+  return { after, upTo, missing, revision, isCompacted: true };
 }
 
 export interface LenientJob {

@@ -25,6 +25,8 @@ export interface RepairJob {
   compactRevision: number;
   /** Revisions that the WAL has confirmed to be complete. */
   confirmed: readonly RevisionRange[];
+  /** Adds no compaction. */
+  keepsGaps: boolean;
   pacer: Pacer;
 }
 
@@ -99,7 +101,7 @@ export function partialRevisions(set: RecordSet, after: number, upTo: number): R
 }
 
 export async function repairHistory(job: RepairJob): Promise<Repaired> {
-  const { set, revision, confirmed, pacer } = job;
+  const { set, revision, confirmed, keepsGaps, pacer } = job;
   const { records } = set;
   const end = records.partitionPoint(({ main }) => main <= revision);
   const lost = subtractRanges(lostRevisions(records, job.compactRevision, revision), confirmed);
@@ -112,7 +114,9 @@ export async function repairHistory(job: RepairJob): Promise<Repaired> {
   const isProvenLive = proofOfLife(job);
   const hasSurvived = (record: FoundRecord): boolean => set.hasSurvived(record, job.compactRevision);
   const isKept = (record: FoundRecord): boolean => hasSurvived(record) && !set.isCompacted(record);
-  let compactRevision = Math.max(job.compactRevision, lost.at(-1)?.last ?? -1);
+  let compactRevision = keepsGaps
+    ? job.compactRevision
+    : Math.max(job.compactRevision, lost.at(-1)?.last ?? -1);
   let contradictedRevision = 0;
 
   const keys = new KeyIndex();
@@ -146,7 +150,7 @@ export async function repairHistory(job: RepairJob): Promise<Repaired> {
     if (isSuccessor && !followsHistory(view, keys, id))
       [record.doubt, contradictedRevision] = ['history', record.main];
     if (!isOld && !followsHistory(view, keys, id)) {
-      compactRevision = Math.max(compactRevision, record.main);
+      if (!keepsGaps) compactRevision = Math.max(compactRevision, record.main);
       if (record.main < firstHole && !view.isEmpty)
         [record.doubt, contradictedRevision] = ['history', record.main];
     }

@@ -66,6 +66,7 @@ export interface SalvageJob {
   replayed: { rows: Iterable<Pair>; range: RevisionRange } | undefined;
   /** Highest revision to keep. */
   revisionMax: number;
+  keepsGaps: boolean;
   /** The etcd version to assume if no tree names one. */
   version: Version;
   /** The etcd version whose rules apply the WAL. */
@@ -140,7 +141,7 @@ async function salvageRecords(job: SalvageJob): Promise<Salvaged | undefined> {
 
   const revision =
     job.revisionMax >= compactRevision ? Math.min(historyEnd.revision, job.revisionMax) : historyEnd.revision;
-  const repair = { set, revision, compactRevision, confirmed, pacer };
+  const repair = { set, revision, compactRevision, confirmed, keepsGaps: job.keepsGaps, pacer };
   const known = { others: small.rows, hasCurrentLeases: small.losses.length === 0, anchors, historyEnd };
   const repaired = await repairWithEstimates(repair, known, job);
   const rows = new Overlay(new RecordsView(repaired.records, small.rows));

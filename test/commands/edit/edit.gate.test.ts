@@ -308,7 +308,13 @@ describe('edit of a data directory', () => {
   test('rejects a member whose WAL has lost committed entries', async (t) => {
     const file = copyFixture(scratch(t), '3.6');
     appendTo(file, (writer) => writer.state({ term: 2, vote: 0n, commit: 34 }));
-    await assert.rejects(edit({ file }, SHRINK), { code: 'log.tail', message: /entry 34 is missing/ });
+    await assert.rejects(edit({ file }, SHRINK), { code: 'recover.loss', message: /entry 34 is missing/ });
+    assert.match(
+      (
+        await editDatabase(file, { changes: SHRINK, dryRun: true, acceptLoss: true }, plainContext())
+      ).warnings.join(),
+      /entry 34 is missing/,
+    );
   });
 
   test('refuses a member with v2 keys in its WAL or its raft snapshot', async (t) => {
