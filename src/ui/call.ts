@@ -125,7 +125,10 @@ export function readLibraryOptions(flags: Flags, argument: unknown, callbacks: r
     ...(signal && { signal }),
     ...(log && { log }),
     ...(onNotice && { notice: (line) => onNotice(line) }),
-    ...(onProgress && { progress: (phase) => (done, total) => onProgress({ phase, done, total }) }),
+    ...(onProgress && {
+      progress: (phase) => (done, total, detail) =>
+        onProgress({ phase, done, total, unit: detail?.unit ?? 'bytes', step: detail?.step }),
+    }),
     inputs: new Map(),
   });
   new Pacer({ signal }).check();

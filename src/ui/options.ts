@@ -34,9 +34,13 @@ export interface Warned {
 export interface ProgressEvent {
   /** Name of the phase, such as `defragmenting`. */
   phase: string;
-  /** Amounts in the unit of the phase, usually bytes. `total` is 0 if it is unknown. */
+  /** Name of the current step, if the phase has several, such as `scanning the WAL`. */
+  step: string | undefined;
+  /** Amounts of the current pass. Each is 0 if it is unknown. */
   done: number;
   total: number;
+  /** Unit of the amounts, such as `bytes`, `entries` or `keys`. */
+  unit: string;
 }
 
 /** Options as their operation receives them: the flags `Names` have a default, so they are never undefined. */

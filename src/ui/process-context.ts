@@ -3,6 +3,7 @@
  * signal. The first Ctrl-C aborts the signal; the second exits immediately. A hangup aborts it only if an output is a
  * terminal, because Node resets the ignored SIGHUP of `nohup` before any script can see it.
  */
+import { readFileSync } from 'node:fs';
 import { removeAbandonedDirectories } from '../base/fs/temporary-directory.ts';
 import { escapeControls } from '../base/text/go-text.ts';
 import { type Context, plainContext } from '../context.ts';
@@ -73,12 +74,22 @@ export function ignoreHangup(): void {
   ignoreLostTerminal();
 }
 
+/** Returns the bytes that this process has read from files and sockets. Only Linux counts them. */
+function bytesRead(): number {
+  try {
+    return Number(/^rchar: (\d+)/.exec(readFileSync('/proc/self/io', 'latin1'))?.[1] ?? 0);
+  } catch {
+    return 0;
+  }
+}
+
 function progressOnTerminal(): Pick<Context, 'progress' | 'expectPhases'> {
   if (!isTerminalOutput(STDERR)) return {};
   const progress = new Progress({
     write: writeProgress,
     now: () => performance.now(),
     width: () => process.stderr.columns || 80,
+    bytesRead,
   });
   onBeforeText(() => progress.wipe());
   return {

@@ -19,12 +19,21 @@ export function nextTurn(): Promise<void> {
   return lastTurn;
 }
 
-/** Receives the progress of a job. `total` is 0 if unknown. */
-export type ProgressSink = (done: number, total: number) => void;
+export type ProgressUnit = 'bytes' | 'entries' | 'records' | 'keys' | 'objects' | 'pages' | 'files';
+
+export interface ProgressDetail {
+  unit: ProgressUnit;
+  /** Name of the current step of the phase. */
+  step?: string | undefined;
+}
+
+/** Receives the progress of a job. `total` is 0 if unknown. Without `detail`, the amounts are bytes. */
+export type ProgressSink = (done: number, total: number, detail?: ProgressDetail) => void;
 
 export class Pacer {
   readonly #signal: AbortSignal | undefined;
   readonly #progress: ProgressSink | undefined;
+  #step: string | undefined;
   #pause: () => Promise<void> = nextTurn;
   #turnEndsAt = performance.now() + TURN_MS;
 
@@ -41,11 +50,23 @@ export class Pacer {
   /** Returns a pacer that also awaits `pause` whenever it yields. */
   awaiting(pause: () => Promise<void>): Pacer {
     const pacer = new Pacer({ signal: this.#signal, progress: this.#progress });
+    pacer.#step = this.#step;
     pacer.#pause = async () => {
       await pause();
       await this.#pause();
     };
     return pacer;
+  }
+
+  /**
+   * Names the work that follows, such as `scanning the WAL`, until the next step. Disposing of the result goes back to
+   * the step before, so a function that runs within other steps declares it with `using`.
+   */
+  step(name: string): Disposable {
+    const outer = this.#step;
+    this.#step = name;
+    if (name !== outer) this.#progress?.(0, 0, { unit: 'bytes', step: name });
+    return { [Symbol.dispose]: () => void (this.#step = outer) };
   }
 
   /** Returns whether the time slice is used up. Hot loops call it before `yieldIfDue` to avoid a needless `await`. */
@@ -54,9 +75,9 @@ export class Pacer {
   }
 
   /** Reports progress and yields to the event loop if the time slice is used up. Throws `interrupted`. */
-  async yieldIfDue(done = 0, total = 0): Promise<void> {
+  async yieldIfDue(done = 0, total = 0, unit: ProgressUnit = 'bytes'): Promise<void> {
     if (!this.isDue()) return;
-    this.#progress?.(done, total);
+    this.#progress?.(done, total, { unit, step: this.#step });
     await this.#pause();
     this.check();
     this.#turnEndsAt = performance.now() + TURN_MS;

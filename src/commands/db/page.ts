@@ -60,7 +60,7 @@ export async function showPages(
       const shown = await viewer.view(id);
       if (!(await onItem(shown))) return;
       id = await viewer.next(shown);
-      if (reading.pacer.isDue()) await reading.pacer.yieldIfDue(id, end);
+      if (reading.pacer.isDue()) await reading.pacer.yieldIfDue(id, end, 'pages');
     }
   });
 }

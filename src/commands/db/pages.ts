@@ -43,7 +43,7 @@ export async function dbPages(
       };
       if (!(await onItem(item))) return;
       id = kind === 'free' ? id + 1 : nextPage(survey, id, overflow);
-      if (reading.pacer.isDue()) await reading.pacer.yieldIfDue(id, end);
+      if (reading.pacer.isDue()) await reading.pacer.yieldIfDue(id, end, 'pages');
     }
   });
 }

@@ -68,7 +68,7 @@ export async function hashServedKeys(client: Client, stored: KeyHash, context: C
   let doneCount = 0;
   for await (const { kvs } of rangePages((page) => client.call('Range', page), request)) {
     for (const kv of kvs) hash.add(keyValue.decode(kv));
-    progress?.((doneCount += kvs.length), stored.keyCount);
+    progress?.((doneCount += kvs.length), stored.keyCount, { unit: 'keys' });
   }
   return hash.finish(stored.revision);
 }
