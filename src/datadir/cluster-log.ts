@@ -10,7 +10,7 @@ import { requestName, requestOf } from '../format/proto/request.ts';
 import { ALARM_ACTION, type InternalRaftRequest } from '../format/proto/rpcpb.ts';
 import { ATTRIBUTES_PATH, isCustomRequest, VERSION_PATH } from '../format/proto/v2-paths.ts';
 import type { V2Request } from '../format/proto/v2pb.ts';
-import { quickRequest } from '../format/wal/quick-request.ts';
+import { isQuickRequest } from '../format/wal/quick-request.ts';
 import type { WalEvent } from '../format/wal/reader.ts';
 import { OutdatedUsers } from './outdated-users.ts';
 
@@ -76,7 +76,7 @@ export class ClusterLog {
         kind: 'change',
         change: context ? { ...change, context: context.slice() } : change,
       });
-    } else if (type === ENTRY_TYPE.normal && !quickRequest(data)) {
+    } else if (type === ENTRY_TYPE.normal && !isQuickRequest(data)) {
       const request = requestOf(data, at);
       if (request.kind === 'v2') this.#v2(index, request.request);
       else if (request.kind === 'v3') this.#v3(index, request.request);

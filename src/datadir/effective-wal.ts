@@ -143,6 +143,7 @@ export class EffectiveWal {
   static async scan(segments: readonly Segment[], options: ScanOptions): Promise<EffectiveWal> {
     const { pacer, findings, onEvent } = options;
     const wal = new EffectiveWal(segments, options);
+    let count = 0;
     for (const event of wal.reader.events()) {
       onEvent?.(event);
       try {
@@ -151,7 +152,7 @@ export class EffectiveWal {
         if (!findings || !(error instanceof ToolError) || event.kind !== 'entry') throw error;
         findings({ ...findingOf(error), message: `entry ${event.index}: ${error.message}` });
       }
-      if (pacer.isDue()) await pacer.yieldIfDue();
+      if (++count % 16 === 0 && pacer.isDue()) await pacer.yieldIfDue();
     }
     wal.#confirmByIndexes();
     return wal;

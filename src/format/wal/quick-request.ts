@@ -47,6 +47,11 @@ export function quickRequest(data: Uint8Array): InternalRaftRequest | undefined 
   return isKeyRequest(data) ? new RequestReader(data).request() : undefined;
 }
 
+/** Returns whether {@link quickRequest} accepts the data. It makes no view of a key or a value. */
+export function isQuickRequest(data: Uint8Array): boolean {
+  return isKeyRequest(data) && new RequestReader(data, false).request() !== undefined;
+}
+
 /** After an unexpected byte, the position is NaN. Every later field is then absent, and the request is rejected at its end. */
 class RequestReader {
   readonly #data: Uint8Array;
@@ -54,7 +59,10 @@ class RequestReader {
   /** End of the current message. */
   #end: number;
 
-  constructor(data: Uint8Array) {
+  readonly #keepsContent: boolean;
+
+  constructor(data: Uint8Array, keepsContent = true) {
+    this.#keepsContent = keepsContent;
     this.#data = data;
     this.#end = data.length;
   }
@@ -65,14 +73,18 @@ class RequestReader {
     else if (this.#has(REQUEST.deleteRange)) request.deleteRange = this.#deleteRange();
     else request.txn = this.#txn();
     if (!this.#has(HEADER.first) || this.#data[++this.#at] !== HEADER.second) return undefined;
-    const header = this.#bytes(HEADER.second);
-    if (this.#at !== this.#data.length) return undefined;
-    return isOnlyId(header) ? request : withHeader(request, header);
+    this.#enter();
+    const data = this.#data;
+    const start = this.#at;
+    if (Number.isNaN(start) || this.#end !== data.length) return undefined;
+    return isOnlyId(data, start) ? request : withHeader(request, data.subarray(start));
   }
 
   #txn(): NonNullable<InternalRaftRequest['txn']> {
     const outer = this.#enter();
-    const [compare, success, failure]: [Compare[], RequestOp[], RequestOp[]] = [[], [], []];
+    const compare: Compare[] = [];
+    const success: RequestOp[] = [];
+    const failure: RequestOp[] = [];
     while (this.#has(TXN.compare)) compare.push(this.#compare());
     while (this.#has(TXN.success)) success.push(this.#op());
     while (this.#has(TXN.failure)) failure.push(this.#op());
@@ -81,7 +93,8 @@ class RequestReader {
 
   #compare(): Compare {
     const outer = this.#enter();
-    const [result, target] = [this.#choice(COMPARE.result), this.#choice(COMPARE.target)];
+    const result = this.#choice(COMPARE.result);
+    const target = this.#choice(COMPARE.target);
     const compare: Compare = { result, target, key: this.#bytes(COMPARE.key), rangeEnd: NOTHING };
     if (this.#has(COMPARE.modRevision)) compare.modRevision = this.#int64(COMPARE.modRevision);
     else if (this.#has(COMPARE.version)) compare.version = this.#int64(COMPARE.version);
@@ -94,8 +107,13 @@ class RequestReader {
     if (this.#has(OP.put)) return this.#leave(outer, { requestPut: this.#put() });
     if (this.#has(OP.deleteRange)) return this.#leave(outer, { requestDeleteRange: this.#deleteRange() });
     if (this.#has(OP.range))
-      return this.#leave(outer, { requestRange: { ...PLAIN_RANGE, key: this.#onlyKey() } });
+      return this.#leave(outer, { requestRange: this.#range() });
     return this.#leave(outer, {});
+  }
+
+  #range(): typeof PLAIN_RANGE {
+    const key = this.#onlyKey();
+    return this.#keepsContent ? { ...PLAIN_RANGE, key } : PLAIN_RANGE;
   }
 
   #put(): PutRequest {
@@ -140,7 +158,7 @@ class RequestReader {
     const outer = this.#enter();
     const start = this.#at;
     if (!Number.isNaN(start)) this.#at = this.#end;
-    return this.#leave(outer, this.#data.subarray(start, this.#at));
+    return this.#leave(outer, this.#keepsContent ? this.#data.subarray(start, this.#at) : NOTHING);
   }
 
   #choice(tag: number): number {
@@ -155,7 +173,7 @@ class RequestReader {
     if (!this.#has(tag)) return 0n;
     const short = shortVarint(this.#data, ++this.#at, this.#end);
     this.#at += varintSize;
-    if (varintSize > 0) return BigInt(short);
+    if (varintSize > 0) return short === 0 || !this.#keepsContent ? 0n : BigInt(short);
     for (let value = 0n, shift = 0n; shift < 63n && this.#at < this.#end; shift += 7n) {
       const byte = this.#data[this.#at++]!;
       value |= BigInt(byte & 0x7f) << shift;
@@ -167,11 +185,11 @@ class RequestReader {
 }
 
 /** Returns whether a header is one valid varint, the request id. */
-function isOnlyId(header: Uint8Array): boolean {
-  const idSize = header.length - 1;
-  if (header[0] !== HEADER.id || idSize < 1 || idSize > ID_SIZE_MAX) return false;
-  for (let at = 1; at < idSize; at++) if (header[at]! < 0x80) return false;
-  return header[idSize]! < (idSize === ID_SIZE_MAX ? 2 : 0x80);
+function isOnlyId(data: Uint8Array, start: number): boolean {
+  const idSize = data.length - start - 1;
+  if (data[start] !== HEADER.id || idSize < 1 || idSize > ID_SIZE_MAX) return false;
+  for (let at = 1; at < idSize; at++) if (data[start + at]! < 0x80) return false;
+  return data[start + idSize]! < (idSize === ID_SIZE_MAX ? 2 : 0x80);
 }
 
 /** With client certificates, as under kubeadm, every header names a user. */

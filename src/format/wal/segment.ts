@@ -70,7 +70,7 @@ interface SegmentOptions {
   isCrcSkipped?: boolean;
 }
 
-const WINDOW_SIZE = 1 << 20;
+const WINDOW_SIZE = 256 << 10;
 const ZEROS = new Uint8Array(1 << 16);
 const NOTHING = new Uint8Array();
 
