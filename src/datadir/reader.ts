@@ -7,7 +7,7 @@ import { SNAP_DIRECTORY } from '../format/datadir.ts';
 import type { V2Store } from '../format/snap/v2store.ts';
 import type { SchemaState } from '../store/schema/state.ts';
 import type { EffectiveWal } from './effective-wal.ts';
-import { buildMemberState, type MemberState } from './member-state.ts';
+import { buildMemberState, type MemberState, startIndex } from './member-state.ts';
 import { currentCluster } from './membership.ts';
 import type { InputPaths } from './paths.ts';
 import { readDatabaseSchema } from './schema-reader.ts';
@@ -42,6 +42,48 @@ export async function readBeside(
   return { state: buildMemberState(schema, wal, readUsableSnaps(snapDir, log)), wal };
 }
 
+type RaftPaths = Pick<InputPaths, 'memberDir' | 'walDir'>;
+
+/**
+ * Reads raft's files as far as the members need. It skips the segments before the raft snapshot from which etcd starts. Returns
+ * undefined if the input has no such files, or they are unreadable.
+ */
+export async function readRecentMember(
+  schema: SchemaState,
+  { memberDir, walDir }: RaftPaths,
+  pacer: Pacer,
+): Promise<{ state: MemberState; wal: EffectiveWal } | undefined> {
+  if (memberDir === undefined || walDir === undefined) return undefined;
+  try {
+    const snaps = readUsableSnaps(join(memberDir, SNAP_DIRECTORY), { warn() {} });
+    const segments = requireSegments(walDir);
+    const readFrom = async (first: number): Promise<{ state: MemberState; wal: EffectiveWal }> => {
+      const { wal } = await readWal(segments.slice(first), 'strict', pacer);
+      return { state: buildMemberState(schema, wal, snaps), wal };
+    };
+    const applied = snaps.snaps.find(({ index }) => index <= (schema.consistentIndex ?? 0));
+    const first = Math.max(0, segments.findLastIndex(({ index }) => index <= (applied?.index ?? 0)));
+    const recent = await readFrom(first);
+    const canStart = typeof startIndex('3.5', recent.state) === 'number';
+    return canStart || first === 0 ? recent : await readFrom(0);
+  } catch (error) {
+    return ignoreFailure(error);
+  }
+}
+
+/** Returns the members and the removed members after the entries up to `indexMax`, or undefined if a change does not decode. */
+export function replayFinalCluster(state: MemberState, indexMax = Infinity): V2Store | undefined {
+  const { consistentIndex = 0, storageVersion } = state.schema;
+  const tail = { after: consistentIndex, upTo: Math.min(indexMax, state.lastIndex) };
+  // The learner limit has been a flag since etcd 3.6.
+  const limit = storageVersion === undefined ? {} : { learnersMax: Infinity };
+  try {
+    return replayMembership(currentCluster(state), state.log.events, { ...tail, ...limit });
+  } catch (error) {
+    return ignoreFailure(error);
+  }
+}
+
 /**
  * Returns the members and the removed members after the last entry of the WAL, according to raft's own files. Returns
  * undefined if the input has no such files, or they are unreadable. A restore by etcdutl or etcd 3.4 leaves former
@@ -49,20 +91,15 @@ export async function readBeside(
  */
 export async function readFinalCluster(
   schema: SchemaState,
-  { memberDir, walDir }: Pick<InputPaths, 'memberDir' | 'walDir'>,
+  paths: RaftPaths,
   pacer: Pacer,
   indexMax = Infinity,
 ): Promise<V2Store | undefined> {
-  if (memberDir === undefined || walDir === undefined) return undefined;
-  try {
-    const paths = { walDir, snapDir: join(memberDir, SNAP_DIRECTORY) };
-    const { state } = await readBeside(schema, paths, { warn() {} }, pacer);
-    const tail = { after: schema.consistentIndex ?? 0, upTo: Math.min(indexMax, state.lastIndex) };
-    // The learner limit has been a flag since etcd 3.6.
-    const limit = schema.storageVersion === undefined ? {} : { learnersMax: Infinity };
-    return replayMembership(currentCluster(state), state.log.events, { ...tail, ...limit });
-  } catch (error) {
-    if (!(error instanceof ToolError) || error.code === 'interrupted') throw error;
-    return undefined;
-  }
+  const member = await readRecentMember(schema, paths, pacer);
+  return member && replayFinalCluster(member.state, indexMax);
+}
+
+function ignoreFailure(error: unknown): undefined {
+  if (!(error instanceof ToolError) || error.code === 'interrupted') throw error;
+  return undefined;
 }

@@ -10,15 +10,13 @@ import type { V2Store } from '../../format/snap/v2store.ts';
 import type { Context } from '../../context.ts';
 import { openDamagedInput } from '../../input/damaged-input.ts';
 import type { OpenedInput } from '../../input/input.ts';
-import { readFinalCluster } from '../../datadir/reader.ts';
+import { readFinalCluster, readRecentMember, replayFinalCluster } from '../../datadir/reader.ts';
 import { listUnstarted } from '../../datadir/membership.ts';
 import { readDatabaseSchema } from '../../datadir/schema-reader.ts';
 import { decodeSchema, type SchemaState } from '../../store/schema/state.ts';
 import { TRAITS } from '../../store/versions.ts';
 import { readMemberSummary } from '../../datadir/summary.ts';
-import { readWal, requireSegments } from '../../datadir/wal-reading.ts';
-import type { EffectiveWal } from '../../datadir/effective-wal.ts';
-import { ignoreDataError, isDataError } from '../../errors.ts';
+import { isDataError } from '../../errors.ts';
 import type { SnapshotFacts } from './source.ts';
 
 export interface OldMembers {
@@ -60,13 +58,13 @@ export async function readOldMembers(paths: readonly OldPaths[], context: Contex
     using input = await openDamagedInput(path, { walDir }, context);
     if (input.kind === 'backup') continue;
     const schema = schemaOrEmpty(input.files.database);
-    const wal = await readIntactWal(input).catch(ignoreDataError);
+    const recent = await readRecentMember(schema, input.files, new Pacer({ signal: context.signal }));
     // A change of the members that is not known to be committed needs the operator's review.
     const cluster =
-      wal && (await readDirectoryCluster(input, Math.max(wal.commit, schema.consistentIndex ?? 0)));
+      recent && replayFinalCluster(recent.state, Math.max(recent.wal.commit, schema.consistentIndex ?? 0));
     const { memberDir, walDir: ownWalDir } = input.files;
     const { memberId } = memberDir && ownWalDir ? readMemberSummary({ memberDir, walDir: ownWalDir }) : {};
-    if (!wal || !cluster) {
+    if (!recent || !cluster?.members.length) {
       // Without raft's files, the rows of the database are the best evidence.
       const { members, removedMembers, consistentIndex: lastIndex = 0 } = schema;
       if (members.length > 0) found.push({ path, memberId, members, removedMembers, lastIndex });
@@ -75,7 +73,7 @@ export async function readOldMembers(paths: readonly OldPaths[], context: Contex
     const { members } = cluster;
     const rowIds = schema.members.map(({ id }) => id);
     const staleIds = rowIds.filter((id) => members.every((member) => member.id !== id));
-    const { lastIndex } = wal;
+    const { lastIndex } = recent.wal;
     found.push({
       path,
       memberId,
@@ -91,14 +89,12 @@ export async function readOldMembers(paths: readonly OldPaths[], context: Contex
 /** Returns raft's members of a data directory, also if its database is lost. Returns undefined if they are unknown. */
 export async function readDirectoryCluster(
   { files, context }: OpenedInput,
-  indexMax = Infinity,
 ): Promise<V2Store | undefined> {
   if (files.memberDir === undefined) return undefined;
   const cluster = await readFinalCluster(
     schemaOrEmpty(files.database),
     files,
     new Pacer({ signal: context.signal }),
-    indexMax,
   );
   return cluster?.members.length ? cluster : undefined;
 }
@@ -157,8 +153,3 @@ export function listLeftOut(
 
 export const withoutMembers = (members: readonly Member[], omitted: readonly Member[]): Member[] =>
   members.filter(({ id }) => omitted.every((other) => other.id !== id));
-
-async function readIntactWal({ files: { walDir }, context }: OpenedInput): Promise<EffectiveWal | undefined> {
-  if (walDir === undefined) return undefined;
-  return (await readWal(requireSegments(walDir), 'strict', new Pacer({ signal: context.signal }))).wal;
-}
