@@ -62,7 +62,10 @@ export async function readRecentMember(
       return { state: buildMemberState(schema, wal, snaps), wal };
     };
     const applied = snaps.snaps.find(({ index }) => index <= (schema.consistentIndex ?? 0));
-    const first = Math.max(0, segments.findLastIndex(({ index }) => index <= (applied?.index ?? 0)));
+    const first = Math.max(
+      0,
+      segments.findLastIndex(({ index }) => index <= (applied?.index ?? 0)),
+    );
     const recent = await readFrom(first);
     const canStart = typeof startIndex('3.5', recent.state) === 'number';
     return canStart || first === 0 ? recent : await readFrom(0);

@@ -18,9 +18,9 @@ export class DigestCheck implements Disposable {
   readonly #pending: PendingDigest | undefined;
 
   /** Starts hashing. A file without a SHA-256 passes the check. */
-  constructor(file: HashedFile) {
+  constructor(file: HashedFile, { isGrowing = false } = {}) {
     this.#file = file;
-    this.#pending = file.trailer && startSha256({ path: file.path, length: file.contentSize });
+    this.#pending = file.trailer && startSha256({ path: file.path, length: file.contentSize, isGrowing });
   }
 
   /** Throws `backup.digest` if the content has changed, and an `io.` error if a part is unreadable. */

@@ -2,16 +2,19 @@
  * Fills a staged bbolt file, either by a rewrite or by a copy with edits, then syncs and verifies it. A file must be
  * verified before it is committed.
  */
+import { fstatSync } from 'node:fs';
+import { setTimeout as delay } from 'node:timers/promises';
 import type { Disk } from '../base/fs/disk.ts';
-import { openFile, readAt, type Source } from '../base/fs/source.ts';
+import { type FileSource, openFile, readAt, type Source } from '../base/fs/source.ts';
 import { withFinalNames } from '../base/fs/temporary-name.ts';
 import { WriteBehind } from '../base/fs/write-behind.ts';
 import { startSha256 } from '../base/hash/sha256.ts';
 import { compareBytes } from '../base/bytes/order.ts';
 import type { Pacer } from '../base/work/pacer.ts';
-import { CorruptError, type ErrorCode } from '../errors.ts';
+import { CorruptError, type ErrorCode, ignoreDamage } from '../errors.ts';
 import { type BulkOutput, type BulkResult } from '../format/bolt/bulk.ts';
 import { BoltFile } from '../format/bolt/file.ts';
+import type { PageRun } from '../format/bolt/free-pages.ts';
 import type { Meta } from '../format/bolt/meta.ts';
 import { editBolt } from '../format/bolt/tx.ts';
 import {
@@ -22,11 +25,13 @@ import {
   type RewriteTarget,
   verifyWrittenEqual,
 } from './rewrite.ts';
-import type { Row } from './schema/rows.ts';
 
 const FILE_MODE = 0o600;
 /** Read size in bytes. Two chunks fit the CPU cache of one core. */
 const CHUNK_SIZE = 256 << 10;
+
+/** Pause between two syncs of a copy that the kernel is making. */
+const SYNC_PAUSE_MS = 10;
 
 export interface NewFile {
   disk: Disk;
@@ -91,6 +96,17 @@ export async function createFile<T>(
   }
 }
 
+/** Like {@link createFile}, for several files that are open at the same time. */
+export async function createFiles<T>(
+  [first, ...others]: ReadonlyArray<Pick<NewFile, 'disk' | 'path'>>,
+  fill: (files: NewFile[]) => Promise<T>,
+): Promise<T> {
+  if (!first) return await fill([]);
+  return await createFile(first.disk, first.path, (file) =>
+    createFiles(others, (rest) => fill([file, ...rest])),
+  );
+}
+
 /** The original of a byte-for-byte copy: the first `sizeBytes` of `source`. */
 export interface Copied {
   source: Source;
@@ -111,6 +127,23 @@ export async function fillWithCopy(
   return copied;
 }
 
+/**
+ * Copies all of `source` into the file, in the kernel if that is possible. The disk writes during the copy, but the caller must
+ * still sync the file.
+ */
+export async function fillWithWholeCopy(file: NewFile, source: FileSource, pacer: Pacer): Promise<void> {
+  const { disk, fd } = file;
+  const copying = disk.startCopy(source.fd, fd);
+  const ended = Promise.allSettled([copying]);
+  try {
+    while (!(await Promise.race([ended, delay(SYNC_PAUSE_MS)]))) await disk.startDataSync(fd);
+  } finally {
+    await ended;
+  }
+  if (!(await copying)) await fillWithCopy(file, source, source.size, pacer);
+  if (fstatSync(fd).size !== source.size) throw readBackMismatch(file.path);
+}
+
 async function forEachChunk(
   { source, sizeBytes }: Copied,
   pacer: Pacer,
@@ -125,19 +158,15 @@ async function forEachChunk(
   }
 }
 
-/**
- * Applies edits to a copied or locked database by appending pages and writing one meta page. For each bucket that the edits
- * clear, `options.present` must list the existing rows.
- */
+/** Applies edits to a copied or locked database by appending pages and writing one meta page. They must clear no bucket. */
 export function editFile(
   { disk, path }: Pick<NewFile, 'disk' | 'path'>,
   edits: Edits,
-  options: { pacer: Pacer; present?: ReadonlyMap<string, readonly Row[]> },
+  options: { pacer: Pacer; onReleased?: (runs: readonly PageRun[]) => void },
 ): Promise<Meta> {
   const edit: Parameters<typeof editBolt>[2] = (tx) => {
-    for (const [label, { clear, rows }] of edits) {
+    for (const [label, { rows }] of edits) {
       const bucket = tx.ensureBucket(Buffer.from(label));
-      if (clear) for (const { key } of options.present?.get(label) ?? []) bucket.delete(key);
       for (const [name, value] of rows ?? []) {
         const key = Buffer.from(name, 'latin1');
         if (value === undefined) bucket.delete(key);
@@ -145,7 +174,37 @@ export function editFile(
       }
     }
   };
-  return editBolt(disk, path, edit, { pacer: options.pacer, isAppendOnly: true });
+  return editBolt(disk, path, edit, { ...options, isAppendOnly: true });
+}
+
+/** Remembers the writes of a small change, so that they can be read back. */
+export class RecordedWrites {
+  /** The disk to write through. */
+  readonly disk: Disk;
+  readonly #writes: Array<{ bytes: Uint8Array; position: number }> = [];
+
+  /** Calls `onWrite` before each write. */
+  constructor(disk: Disk, onWrite?: (position: number) => void) {
+    const write: Disk['write'] = (fd, bytes, position) => {
+      onWrite?.(position);
+      this.#writes.push({ bytes: Uint8Array.from(bytes), position });
+      disk.write(fd, bytes, position);
+    };
+    this.disk = { ...disk, write };
+  }
+
+  /** Returns whether the database has every written byte, and the rows of the edits. */
+  readsBack(path: string, edits: Edits): boolean {
+    using source = openFile(path);
+    try {
+      verifyWrittenEdits({ path }, edits);
+      return this.#writes.every(
+        ({ bytes, position }) => compareBytes(readAt(source, position, bytes.length), bytes) === 0,
+      );
+    } catch (error) {
+      return ignoreDamage(error) ?? false;
+    }
+  }
 }
 
 /** Syncs the file and reads it back as a database. Throws unless hash and record count match. */

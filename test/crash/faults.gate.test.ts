@@ -7,7 +7,7 @@ import { rmSync } from 'node:fs';
 import { after, describe, test } from 'node:test';
 import { inspect } from 'node:util';
 import { ToolError } from '../../src/errors.ts';
-import { type DiskCall, type Fault, faultyDisk, hastyDisk } from '../support/faulty-disk.ts';
+import { ALLOCATING, type DiskCall, type Fault, faultyDisk, hastyDisk } from '../support/faulty-disk.ts';
 import { scratch } from '../support/scratch.ts';
 import { CASES_OF_TIER } from './cases.ts';
 import { kindOf, openDescriptors, CrashCase } from './judge.ts';
@@ -24,12 +24,11 @@ const tally = new Tally('faults, by operation that failed and what was left', [
 ]);
 
 /** Returns the faults to inject at one operation. */
-function faultsAt({ number: at, operation }: DiskCall): Fault[] {
+function faultsAt({ number: at, operation, bytes }: DiskCall): Fault[] {
   const faults: Fault[] = [{ kind: 'fail once', at }];
-  if (operation === 'write') faults.push({ kind: 'fail once', at, isHalf: true });
+  if (bytes) faults.push({ kind: 'fail once', at, isHalf: true });
   // For other operations, a full disk has no effect until the next one that needs space.
-  if (['create', 'write', 'makeDirectory', 'link', 'truncate'].includes(operation))
-    faults.push({ kind: 'fill up', at });
+  if (ALLOCATING.includes(operation)) faults.push({ kind: 'fill up', at });
   return [...faults, { kind: 'go dead', at }];
 }
 

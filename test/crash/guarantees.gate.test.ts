@@ -71,8 +71,8 @@ const RAFT_FILE = /^tmp\.|\.(?:snap|wal|tmp)$/;
 /** Returns a disk that calls `act` before its first write to a file that is not a raft file. */
 function diskThatFirst(act: () => void): Disk {
   let isDone = false;
-  return observedDisk(({ operation, path }) => {
-    if (isDone || operation !== 'write' || RAFT_FILE.test(basename(path))) return;
+  return observedDisk(({ bytes, path }) => {
+    if (isDone || !bytes || RAFT_FILE.test(basename(path))) return;
     isDone = true;
     act();
   });

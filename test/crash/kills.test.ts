@@ -31,7 +31,9 @@ function faultsAt(calls: readonly DiskCall[]): Array<{ fault: Fault; call: DiskC
   return sampled(calls).flatMap((call) => {
     const at = call.number;
     const kill = { fault: { kind: 'kill' as const, at }, call };
-    return call.operation === 'write' ? [kill, { fault: { ...kill.fault, isHalf: true }, call }] : [kill];
+    return ['write', 'startCopy'].includes(call.operation)
+      ? [kill, { fault: { ...kill.fault, isHalf: true }, call }]
+      : [kill];
   });
 }
 

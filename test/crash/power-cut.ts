@@ -161,6 +161,7 @@ class Recorder {
         this.#name(dirname(path), (names) => names.delete(path));
         break;
       case 'write':
+      case 'startCopy':
         this.#write(this.#descriptors.get(call.fd!)!, call.bytes!, call.position!);
         break;
       case 'truncate':

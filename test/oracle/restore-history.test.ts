@@ -8,6 +8,7 @@ import { scratch } from '../support/scratch.ts';
 import { until } from '../support/wait.ts';
 import {
   ask,
+  compactPhysically,
   etcdutl,
   freeMemberPorts,
   getAll,
@@ -61,6 +62,33 @@ for (const version of VERSIONS)
       }
       assert.ok(contents[0]!.kvs.some(({ lease }) => lease));
       assert.deepEqual(contents[0], contents[1]);
+    },
+  );
+
+for (const version of VERSIONS)
+  test(
+    `etcd ${version} gives a copied and a packed restore the same hash`,
+    { skip: skipReason(version) },
+    async (t) => {
+      const backup = await backupOf(t, version);
+      const hashes = [];
+      for (const bump of [0, BUMP])
+        for (const layout of ['packed', 'preserved'] as const) {
+          const [dataDir, ports] = [join(scratch(t), 'data'), await freeMemberPorts()];
+          const target = { name: 'm', dataDir, peerUrls: peerUrlOf(ports) };
+          const options = { target, initialCluster: `m=${target.peerUrls}`, bump, layout };
+          assert.equal((await restoreSnapshot(backup, options, plainContext())).layout, layout);
+          const server = await startAlone(version, { name: 'm', dataDir, ports });
+          t.after(() => server.kill());
+          // A write and its compaction end the one that the bump has scheduled.
+          await ask(server, ['put', 'after', 'restore']);
+          const { revision } = (await getAll(server)).header;
+          if (bump > 0) await compactPhysically(server, revision);
+          hashes.push((await hashKv(server)).hash);
+          await server.stop();
+        }
+      assert.deepEqual([hashes[0], hashes[2]], [hashes[1], hashes[3]]);
+      assert.notEqual(hashes[0], hashes[2]);
     },
   );
 

@@ -74,12 +74,18 @@ test('appends edits after the copied pages and writes one meta page', async (t) 
   const bolt = openBytes(DATABASE);
   const members = readRows(bolt, 'members');
   assert.ok(members.length > 0);
+  const removals = members.map(({ key }) => [Buffer.from(key).toString('latin1'), undefined] as const);
   const edits: Edits = new Map([
-    ['members', { clear: true, rows: new Map([['0000000000000abc', Buffer.from('{}')]]) }],
+    [
+      'members',
+      {
+        rows: new Map<string, Uint8Array | undefined>([...removals, ['0000000000000abc', Buffer.from('{}')]]),
+      },
+    ],
     ['meta', { rows: new Map([['term', undefined]]) }],
     ['fresh', { rows: new Map([['k', Buffer.from('v')]]) }],
   ]);
-  const meta = await editFile(file, edits, { pacer, present: new Map([['members', members]]) });
+  const meta = await editFile(file, edits, { pacer });
   verifyWrittenEdits(file, edits);
 
   const bytes = readFileSync(file.path);

@@ -4,12 +4,13 @@
  *
  * A fault models the following:
  * - `fail once`: one operation fails with ENOSPC or EIO, in turn, and has no effect. `close`, `sync` and
- *   `syncDirectory` do their work and fail then, as Linux does; a failed `write` may leave its first half behind.
+ *   `syncDirectory` do their work and fail then, as Linux does; a failed write or copy may leave its first half behind.
  * - `fill up`: from one operation on, all that need room fail with ENOSPC; what removes or renames works.
  * - `go dead`: from one operation on everything fails with EIO, cleaning up too.
  * - `kill`: the process dies of SIGKILL before an operation, or in the middle of a write. Data that was written
  *   and not synced survives that, as it does in a real kill; what a power cut takes away is `power-cut.ts`'s business.
  */
+import { fstatSync, readSync } from 'node:fs';
 import { type Disk, type Owner, realDisk } from '../../src/base/fs/disk.ts';
 import { ioError } from '../../src/base/fs/io-error.ts';
 
@@ -39,7 +40,7 @@ type Around = <T>(call: DiskCall, run: () => T) => T;
 
 interface WatchOptions {
   disk?: Disk | undefined;
-  /** Runs background syncs immediately, so that operations have the same numbers in every run. Defaults to true. */
+  /** Runs background syncs and copies immediately, so that operations have the same numbers in every run. Defaults to true. */
   isOrdered?: boolean | undefined;
 }
 
@@ -79,6 +80,16 @@ export function watchedDisk(around: Around, options: WatchOptions = {}): Disk {
     openForUpdate: (path) => open('openForUpdate', path, () => disk.openForUpdate(path)),
     write: (fd, bytes, position) =>
       call('write', pathOf(fd), () => disk.write(fd, bytes, position), { fd, bytes, position }),
+    async startCopy(from, fd) {
+      const bytes = new Uint8Array(fstatSync(from).size);
+      readSync(from, bytes, { position: 0 });
+      const copy = (): boolean | Promise<boolean> => {
+        if (!isOrdered) return disk.startCopy(from, fd);
+        disk.write(fd, bytes, 0);
+        return true;
+      };
+      return await call('startCopy', pathOf(fd), copy, { fd, bytes, position: 0 });
+    },
     truncate: (fd, sizeBytes) =>
       call('truncate', pathOf(fd), () => disk.truncate(fd, sizeBytes), { fd, sizeBytes }),
     sync: (fd) => call('sync', pathOf(fd), () => disk.sync(fd), { fd }),
@@ -109,13 +120,21 @@ export type Fault =
   /** With `isHalf`, a write stores half of its bytes. */
   | { kind: 'kill'; at: number; isHalf?: boolean };
 
-export const ALLOCATING: readonly Operation[] = ['create', 'write', 'makeDirectory', 'link', 'truncate'];
+export const ALLOCATING: readonly Operation[] = [
+  'create',
+  'write',
+  'startCopy',
+  'makeDirectory',
+  'link',
+  'truncate',
+];
 /** Operations that take effect before they report a failure. */
 const FAILING_LATE: readonly Operation[] = ['close', 'sync', 'syncDirectory'];
 /** System call names for messages, where they differ from the operation name. */
 const SYSTEM_NAMES: Partial<Record<Operation, string>> = {
   create: 'open',
   openForUpdate: 'open',
+  startCopy: 'write',
   sync: 'fsync',
   syncDirectory: 'fsync',
   makeDirectory: 'mkdir',

@@ -248,9 +248,12 @@ function patchFs(t: TestContext, functions: Partial<Record<keyof typeof fs, Func
   });
 }
 
-/** Passes each write of the program through `change`, which may also throw. */
+/** Passes each write and copy of the program through `change`, which may also throw. */
 export function onWrite({ t }: Folder, change: Change): void {
   const { writeSync } = fs;
+  t.mock.method(fs.promises, 'copyFile', async (from: string, to: string) => {
+    fs.writeFileSync(to, change(fs.readFileSync(from)));
+  });
   patchFs(t, {
     writeSync(fd: number, bytes: Uint8Array, start: number, size: number, position?: number) {
       // Only the program writes at a position.

@@ -7,7 +7,7 @@ import { promisify } from 'node:util';
 import { RefusedError } from '../../errors.ts';
 import { onDispose } from '../closing.ts';
 import { ioError } from './io-error.ts';
-import { withResolved, withResolvedParent } from './resolution.ts';
+import { DESCRIPTORS, withResolved, withResolvedParent } from './resolution.ts';
 import { isTemporaryName } from './temporary-name.ts';
 
 export interface Disk {
@@ -17,6 +17,12 @@ export interface Disk {
   openForUpdate(path: string): number;
   /** Writes all of `bytes` at `position`. */
   write(fd: number, bytes: Uint8Array, position: number): void;
+  /**
+   * Copies the open file `from` into the empty file `fd`, in the kernel and on another thread. The copy is a clone if the file
+   * system can make one. It cannot be cancelled, and both files must stay open until it ends. Throws `io.no-space`. After any
+   * other failure it returns false, because only a read or a write can show which of the two files is at fault.
+   */
+  startCopy(from: number, fd: number): Promise<boolean>;
   truncate(fd: number, sizeBytes: number): void;
   sync(fd: number): void;
   /** Syncs the data and only the metadata needed to read it (fdatasync). */
@@ -80,6 +86,26 @@ function withEmptyDirectory(path: string, use: (fd: number) => void): void {
   });
 }
 
+/** Node copies only by path. It also copies the mode, and in some versions the owner, so both are set back. */
+async function copyInKernel(from: number, fd: number): Promise<boolean> {
+  const { mode, uid, gid } = fs.fstatSync(fd);
+  try {
+    await fs.promises.copyFile(
+      `${DESCRIPTORS}/${from}`,
+      `${DESCRIPTORS}/${fd}`,
+      fs.constants.COPYFILE_FICLONE,
+    );
+    return true;
+  } catch (error) {
+    if (['ENOSPC', 'EDQUOT'].includes((error as NodeJS.ErrnoException).code ?? '')) throw error;
+    return false;
+  } finally {
+    const now = fs.fstatSync(fd);
+    if (now.uid !== uid || now.gid !== gid) fs.fchownSync(fd, uid, gid);
+    if (now.mode !== mode) fs.fchmodSync(fd, mode);
+  }
+}
+
 /** Returns a `Disk` backed by the file system. It tracks the paths of open descriptors for error messages. */
 export function realDisk(): Disk {
   const paths = new Map<number, string>();
@@ -95,9 +121,9 @@ export function realDisk(): Disk {
     else attempt(operation, target, () => withEmptyDirectory(target, run));
   };
 
-  const later = async (operation: string, fd: number, run: (fd: number) => Promise<void>): Promise<void> => {
+  const later = async <T>(operation: string, fd: number, run: (fd: number) => Promise<T>): Promise<T> => {
     try {
-      await run(fd);
+      return await run(fd);
     } catch (error) {
       throw ioError(error, { operation, path: describeDescriptor(fd) });
     }
@@ -115,6 +141,7 @@ export function realDisk(): Disk {
         }
       });
     },
+    startCopy: (from, fd) => later('write', fd, () => copyInKernel(from, fd)),
     truncate: (fd, sizeBytes) =>
       attempt('truncate', describeDescriptor(fd), () => fs.ftruncateSync(fd, sizeBytes)),
     startSync: (fd) => later('fsync', fd, promisify(fs.fsync)),

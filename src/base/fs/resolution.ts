@@ -22,7 +22,7 @@ const STICKY = 0o1000;
 const LINKS_MAX = 40;
 /** Upper bound on the resolution of a file's change time. */
 const CLOCK_TICK_MS = 20;
-const DESCRIPTORS = '/proc/self/fd';
+export const DESCRIPTORS = '/proc/self/fd';
 const PROC_DEVICE = identityIfVisible(DESCRIPTORS)?.dev;
 
 interface Entry {

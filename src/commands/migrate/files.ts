@@ -7,7 +7,6 @@ import { openFile, readAt, type Source } from '../../base/fs/source.ts';
 import { type StagedFile, stageFile } from '../../base/fs/staging.ts';
 import { compareBytes } from '../../base/bytes/order.ts';
 import type { Pacer } from '../../base/work/pacer.ts';
-import { ignoreDamage } from '../../errors.ts';
 import { encodeSnapFile, formatSnapName } from '../../format/snap/file.ts';
 import { encodeV2Store } from '../../format/snap/v2store.ts';
 import { SegmentWriter } from '../../format/wal/writer.ts';
@@ -16,7 +15,7 @@ import { committedRecords } from '../../datadir/start.ts';
 import type { Fix } from '../../datadir/upgrade-fix.ts';
 import { engineAt } from '../../store/backend/engine-name.ts';
 import { openDatabase } from '../../store/database.ts';
-import { editFile, fillWithCopy, readBackMismatch, verifyWrittenEdits } from '../../store/new-file.ts';
+import { editFile, fillWithCopy, readBackMismatch, RecordedWrites } from '../../store/new-file.ts';
 import { type Edits } from '../../store/rewrite.ts';
 import { type MinorVersion, traitsOf } from '../../store/versions.ts';
 import { replacementOptions } from '../../output/rewrite/replacement.ts';
@@ -47,14 +46,11 @@ export async function editInPlace(
   { pacer, onCommit }: { pacer: Pacer; onCommit: () => void },
 ): Promise<void> {
   const olderMeta = readOlderMeta(path);
-  const writes: Written[] = [];
-  const write: Disk['write'] = (fd, bytes, position) => {
+  const writes = new RecordedWrites(disk, (position) => {
     if (position === olderMeta.position) onCommit();
-    writes.push({ bytes: Uint8Array.from(bytes), position });
-    disk.write(fd, bytes, position);
-  };
-  await editFile({ disk: { ...disk, write }, path }, edits, { pacer });
-  if (readsBack(path, writes, edits)) return;
+  });
+  await editFile({ disk: writes.disk, path }, edits, { pacer });
+  if (writes.readsBack(path, edits)) return;
   const fd = disk.openForUpdate(path);
   try {
     disk.write(fd, olderMeta.bytes, olderMeta.position);
@@ -65,29 +61,12 @@ export async function editInPlace(
   throw readBackMismatch(path, 'migrate.failed');
 }
 
-interface Written {
-  bytes: Uint8Array;
-  position: number;
-}
-
 /** Returns the meta page that the next commit overwrites. */
-function readOlderMeta(path: string): Written {
+function readOlderMeta(path: string): { bytes: Uint8Array; position: number } {
   using database = openDatabase(path);
   const { page, pageSize } = database.bolt.live;
   const position = (1 - page) * pageSize;
   return { bytes: readAt(database.source, position, pageSize), position };
-}
-
-function readsBack(path: string, writes: readonly Written[], edits: Edits): boolean {
-  using source = openFile(path);
-  try {
-    verifyWrittenEdits({ path }, edits);
-    return writes.every(
-      ({ bytes, position }) => compareBytes(readAt(source, position, bytes.length), bytes) === 0,
-    );
-  } catch (error) {
-    return ignoreDamage(error) ?? false;
-  }
 }
 
 /** Stages a raft snapshot of the membership, with the owner of the database. */

@@ -59,7 +59,10 @@ const FLAGS = {
     isVerbatim: true,
     text: 'Raise the revision above that of this old data directory; may be repeated',
   },
-  'preserve-layout': { kind: 'boolean', text: 'Copy pages unchanged instead of packing them' },
+  'preserve-layout': {
+    kind: 'boolean',
+    text: 'Copy the pages in place, even if packing would save much space',
+  },
   quick: SHARED_FLAGS.quick,
   owner: {
     kind: 'text',

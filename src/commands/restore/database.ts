@@ -1,11 +1,11 @@
 /**
- * Writes the database of a restored member, either packed by a rewrite, or copied page by page and then edited. The
- * result is synced and verified in both cases.
+ * Writes the databases of the restored members. The input is either packed by a rewrite, or copied page for page and then
+ * edited. The result is synced and verified in both cases.
  */
-import type { Disk } from '../../base/fs/disk.ts';
 import type { Source } from '../../base/fs/source.ts';
 import { fromLatin1 } from '../../base/bytes/order.ts';
 import type { Pacer } from '../../base/work/pacer.ts';
+import { awaitAll } from '../../base/work/together.ts';
 import { rewriteCheckingHistory } from '../../check/concurrent-history.ts';
 import { HistoryCheck, type CheckedRecords } from '../../check/history.ts';
 import { type KubeNeeds, readKubeNeeds } from '../../check/kube-needs.ts';
@@ -14,21 +14,14 @@ import { findZeroedValues } from '../../check/zeroed-values.ts';
 import { ignoreDamage } from '../../errors.ts';
 import { BoltFile } from '../../format/bolt/file.ts';
 import { checkFreelist } from '../../format/bolt/freelist.ts';
+import { ALARM_TYPE } from '../../format/proto/rpcpb.ts';
 import { truncatedFile } from '../../input/file-cause.ts';
+import { assertSpace, spaceNeeds } from '../../output/member-target.ts';
 import { BoltView } from '../../store/backend/bolt-view.ts';
 import type { Database } from '../../store/database.ts';
-import { estimateHistoryShare } from '../../store/mvcc/history-share.ts';
+import { estimateHistoryShare, estimatePackedBytes } from '../../store/mvcc/history-share.ts';
 import { encodeMark, FINISHED_KEY, readMarks } from '../../store/mvcc/marks.ts';
-import {
-  boltTarget,
-  createFile,
-  editFile,
-  fillWithCopy,
-  type NewFile,
-  verifyWritten,
-  verifyWrittenCopy,
-  verifyWrittenEdits,
-} from '../../store/new-file.ts';
+import { boltTarget, createFile, createFiles } from '../../store/new-file.ts';
 import {
   BOLT_DRY_RUN,
   boltSource,
@@ -42,7 +35,8 @@ import {
 } from '../../store/rewrite.ts';
 import { LeaseIdSet } from '../../store/schema/lease-ids.ts';
 import { mergeEdits, setRow } from '../../store/schema/migrate.ts';
-import type { SnapshotFacts } from './source.ts';
+import { convertCopy, copyInput, copyToOthers, type DatabaseOutputs } from './copies.ts';
+import type { RequiredDigest, SnapshotFacts } from './source.ts';
 
 /** Page layout of the result. `preserved` keeps the pages in place; `quick` does the same without checking them. */
 export type PageLayout = 'packed' | 'preserved' | 'quick';
@@ -58,14 +52,18 @@ export interface RowChanges {
 interface DatabaseJob extends RowChanges {
   database: Database;
   facts: SnapshotFacts;
-  layout: PageLayout;
+  digest: RequiredDigest;
+  /** Undefined selects the layout by the input. */
+  layout: PageLayout | undefined;
 }
 
 interface RunningJob extends DatabaseJob {
+  layout: PageLayout;
   onChecked: (summary: CheckedRecords) => void;
 }
 
 export interface DatabaseResult {
+  layout: PageLayout;
   sizeBytes: number;
   /** CRC-32C and row count of all buckets. Undefined for the `quick` layout. */
   hash: number | undefined;
@@ -78,24 +76,49 @@ export interface DatabaseResult {
   kubernetes: KubeNeeds | undefined;
 }
 
-type WrittenDatabase = Omit<DatabaseResult, 'zeroedKeys' | 'kubernetes'>;
+type WrittenDatabase = Omit<DatabaseResult, 'layout' | 'zeroedKeys' | 'kubernetes'>;
 
 /** Share of obsolete records from which leaving them out makes up for the second pass over the input. */
 export const HISTORY_SHARE_MIN = 0.5;
 
+/** Size from which a copy can be noticeably faster than packing. */
+const COPIED_BYTES_MIN = 32_000_000;
+/** Share of its size that the input must keep when it is packed, for a copy to be made instead. */
+const PACKED_SHARE_MIN = 0.75;
+
 /** Runs the checks of a restore without writing, and throws the same errors. */
 export function rehearse(job: DatabaseJob): Promise<DatabaseResult> {
   return withSummary(job, async (running) => {
-    if (job.layout === 'packed') return await pack(running, BOLT_DRY_RUN);
-    const rows = job.layout === 'quick' ? undefined : await rewriteChecked(running, NO_TARGET);
+    job.digest.start();
+    if (running.layout === 'packed') return await pack(running, BOLT_DRY_RUN);
+    const rows = await checkPages(running, new BoltFile(job.database.source));
     return { sizeBytes: copiedSize(job.database), hash: rows?.hash, recordCount: rows?.recordCount };
   });
 }
 
-/** Writes and verifies the database at `path`. The caller checks the SHA-256 of the input. */
-export function writeDatabase(disk: Disk, path: string, job: DatabaseJob): Promise<DatabaseResult> {
-  const write = job.layout === 'packed' ? writePacked : writePreserved;
-  return withSummary(job, (running) => write(disk, path, running));
+/** Writes and verifies the databases, and checks the SHA-256 of the input. */
+export function writeDatabases(outputs: DatabaseOutputs, job: DatabaseJob): Promise<DatabaseResult> {
+  return withSummary(job, (running) =>
+    (running.layout === 'packed' ? writePacked : writeCopies)(outputs, running),
+  );
+}
+
+/** Returns whether packing would leave out too little to be worth its time. Packing also reports any damage that this meets. */
+function isWorthCopying({
+  database: { source, bolt, contentSize },
+  facts,
+  compactRevision,
+}: DatabaseJob): boolean {
+  // A database at its quota needs every byte. A stored freelist can be damaged, which is no obstacle to packing.
+  const isFull = facts.state.alarms.some(({ alarm }) => alarm === ALARM_TYPE.nospace);
+  if (isFull || bolt.live.freelist !== undefined) return false;
+  if (source.size < COPIED_BYTES_MIN || contentSize < bolt.sizeBytes) return false;
+  if (compactRevision !== undefined && hasMuchHistory(source)) return false;
+  try {
+    return estimatePackedBytes(source) >= PACKED_SHARE_MIN * source.size;
+  } catch (error) {
+    return ignoreDamage(error) ?? false;
+  }
 }
 
 /** Adds the results of the history check. Reads the records once more, but only if the check has met a suspect. */
@@ -105,15 +128,22 @@ async function withSummary(
 ): Promise<DatabaseResult> {
   const { pacer } = job;
   let summary: CheckedRecords | undefined;
-  const written = await run({ ...job, onChecked: (checked) => void (summary = checked) });
+  const layout = job.layout ?? (isWorthCopying(job) ? 'preserved' : 'packed');
+  const written = await run({ ...job, layout, onChecked: (checked) => void (summary = checked) });
+  await job.digest.assertGood();
   const rows = new BoltView(job.database.source);
   const zeroed = summary?.hasZeroSuspects ? await findZeroedValues(rows, [], pacer) : [];
   const kubernetes = summary && (await readKubeNeeds(summary.kubernetes, rows, { pacer }));
-  return { ...written, zeroedKeys: zeroed.map(({ key }) => fromLatin1(key)), kubernetes };
+  return { ...written, layout, zeroedKeys: zeroed.map(({ key }) => fromLatin1(key)), kubernetes };
 }
 
-async function writePacked(disk: Disk, path: string, job: RunningJob): Promise<WrittenDatabase> {
-  return createFile(disk, path, (file) => pack(job, boltTarget(file)));
+async function writePacked(outputs: DatabaseOutputs, job: RunningJob): Promise<WrittenDatabase> {
+  const [{ disk, path }] = outputs;
+  job.digest.start();
+  const written = await createFile(disk, path, (file) => pack(job, boltTarget(file)));
+  await job.digest.assertGood();
+  await copyToOthers(outputs, job.pacer);
+  return written;
 }
 
 /** Rewrites the input. If most records are history that etcd would index and then delete, writes only the live ones. */
@@ -126,7 +156,7 @@ async function pack<Written>(
     compactRevision,
     pacer,
   } = job;
-  if (compactRevision === undefined || !hasMuchHistory(source)) return await rewriteChecked(job, target);
+  if (compactRevision === undefined || !hasMuchHistory(source)) return await packChecked(job, target);
   const bolt = new BoltFile(source);
   const history = new HistoryCheck(bolt, readMarks(bolt), { findsCollisions: true });
   const noRows: Edits = new Map(bolt.buckets().map(({ label }) => [label, { clear: true }]));
@@ -151,38 +181,41 @@ function hasMuchHistory(source: Source): boolean {
   }
 }
 
-async function writePreserved(disk: Disk, path: string, job: RunningJob): Promise<WrittenDatabase> {
-  const { database, edits, facts, layout, pacer } = job;
-  const size = copiedSize(database);
-  return createFile(disk, path, async (file) => {
-    let expected: CopiedRows | undefined;
-    if (layout === 'quick')
-      await verifyWrittenCopy(file, await fillWithCopy(file, database.source, size, pacer), pacer);
-    else expected = await copyWhileChecking(file, size, job);
-    const meta = await editFile(file, edits, { pacer, present: facts.rows });
-    if (expected) await verifyWritten(file, expected, pacer);
-    else verifyWrittenEdits(file, edits);
-    const sizeBytes = meta.highWaterMark * meta.pageSize;
-    return { sizeBytes, hash: expected?.hash, recordCount: expected?.recordCount };
+async function writeCopies(outputs: DatabaseOutputs, job: RunningJob): Promise<WrittenDatabase> {
+  const { database, digest, edits, facts, pacer } = job;
+  const { source } = database;
+  const copiedBytes = copiedSize(database);
+  if (outputs.length > 1) assertSpace(spaceNeeds(outputs, copiedBytes));
+  return await createFiles(outputs, async (files) => {
+    const bolt = new BoltFile(source);
+    const copying = copyInput(
+      files,
+      { source, digest },
+      job.layout === 'quick' ? pacer : pacer.withoutProgress(),
+    );
+    const [rows] = await awaitAll([checkPages(job, bolt), copying]);
+    const conversion = { bolt, isWalked: rows !== undefined, facts, edits, pacer };
+    const [sizeBytes] = await awaitAll(files.map((file) => convertCopy(file, conversion)));
+    return { sizeBytes: sizeBytes!, hash: rows?.hash, recordCount: rows?.recordCount };
   });
 }
 
-/** Runs the checks while the copy waits for the disk. Returns the hash that the copy must have after the edits. */
-async function copyWhileChecking(file: NewFile, sizeBytes: number, job: RunningJob): Promise<CopiedRows> {
-  const copy = async (): Promise<void> => {
-    await fillWithCopy(file, job.database.source, sizeBytes, job.pacer.withoutProgress());
-    await file.disk.startDataSync(file.fd);
-  };
-  // The file must stay open until both have ended.
-  const [copied, checked] = await Promise.allSettled([copy(), rewriteChecked(job, NO_TARGET)]);
-  if (checked.status === 'rejected') throw checked.reason;
-  if (copied.status === 'rejected') throw copied.reason;
-  return checked.value;
+/** Checks every page, record and lease in one walk, unless the layout is `quick`. Returns the hash of the edited rows. */
+async function checkPages(
+  { edits, layout, pacer, onChecked }: RunningJob,
+  bolt: BoltFile,
+): Promise<CopiedRows | undefined> {
+  if (layout === 'quick') return undefined;
+  const history = new HistoryCheck(bolt);
+  const rows = await rewrite(checkedSource(bolt, history), edits, NO_TARGET, pacer);
+  checkFreelist(bolt);
+  onChecked(history.summary);
+  return rows;
 }
 
-/** Rewrites the input and checks every record and lease. It is async, so that a failure cannot abandon a running copy. */
-async function rewriteChecked<Written>(
-  { database, edits, layout, pacer, onChecked }: RunningJob,
+/** Rewrites the input, and checks every record and lease. */
+function packChecked<Written>(
+  { database, edits, pacer, onChecked }: RunningJob,
   target: RewriteTarget<Written>,
 ): Promise<Written & CopiedRows> {
   // Use a new BoltFile, because a BoltFile that reads a page for the second time reports a duplicate reference.
@@ -190,12 +223,7 @@ async function rewriteChecked<Written>(
   return rewriteCheckingHistory(
     unwalked,
     target,
-    async (bolt, history, output) => {
-      const result = await rewrite(checkedSource(bolt, history), edits, output, pacer);
-      // The `preserved` layout copies the freelist unchanged, so it has to be checked.
-      if (layout === 'preserved') checkFreelist(bolt);
-      return result;
-    },
+    (bolt, history, output) => rewrite(checkedSource(bolt, history), edits, output, pacer),
     onChecked,
   );
 }

@@ -8,18 +8,13 @@ import type { OpenedInput } from '../../input/input.ts';
 import { hintSteps, step } from '../../base/text/step.ts';
 import type { RequiredDigest } from './source.ts';
 
-interface Explained {
-  digest: RequiredDigest;
-  signal: AbortSignal | undefined;
-}
-
 /** Replaces an error by its likely cause: a file that has changed, or for a wrong membership a wrong SHA-256. */
-export async function findLikelyCause(error: unknown, { digest, signal }: Explained): Promise<unknown> {
+export async function findLikelyCause(error: unknown, digest: RequiredDigest): Promise<unknown> {
   const isAboutMembers = error instanceof ToolError && error.code === 'restore.membership';
   if (!(error instanceof CorruptError) && !isAboutMembers) return error;
   try {
     digest.assertUnchanged();
-    await digest.assertGood(signal);
+    await digest.assertGood();
     return error;
   } catch (cause) {
     if (!(cause instanceof ToolError)) return error;

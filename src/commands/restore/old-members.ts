@@ -87,9 +87,7 @@ export async function readOldMembers(paths: readonly OldPaths[], context: Contex
 }
 
 /** Returns raft's members of a data directory, also if its database is lost. Returns undefined if they are unknown. */
-export async function readDirectoryCluster(
-  { files, context }: OpenedInput,
-): Promise<V2Store | undefined> {
+export async function readDirectoryCluster({ files, context }: OpenedInput): Promise<V2Store | undefined> {
   if (files.memberDir === undefined) return undefined;
   const cluster = await readFinalCluster(
     schemaOrEmpty(files.database),

@@ -16,6 +16,7 @@ import { BOLT_DRY_RUN, boltOutput, type Edits, rewrite, viewSource } from '../..
 import { decodeSchema } from '../../store/schema/state.ts';
 import type { Recovery } from '../../recovery/recover.ts';
 import { assertBackupUndamaged } from '../../output/write-backup.ts';
+import { copyToOthers } from './copies.ts';
 import { HISTORY_SHARE_MIN, type RowChanges } from './database.ts';
 import { readDirectoryCluster } from './old-members.ts';
 import { type OldRevision, readOldRevision, readUnverifiedRevision } from '../../inspect/old-revision.ts';
@@ -40,13 +41,13 @@ export async function recoveredSource(input: OpenedInput, recovery: Recovery): P
     facts,
     sizeBytes: undefined,
     digest: 'recovered',
-    layout: 'packed',
     directory: isDirectory ? { path, walDir } : undefined,
     members: isDirectory ? (await readDirectoryCluster(input))?.members : undefined,
     clusterId: recovery.clusterId,
     term: recovery.term,
     readOwnRevision: hasLaterRevisions ? () => readOwnRevision(input, recovery, facts) : undefined,
-    async write(changes, output) {
+    async write(changes, outputs) {
+      const output = outputs?.[0];
       const { kept, omittedCount } = await withoutHistory(recovery, changes);
       const source = viewSource(withEdits(kept, changes.edits), inputBytes);
       let verified: VerifyReport | undefined;
@@ -59,8 +60,10 @@ export async function recoveredSource(input: OpenedInput, recovery: Recovery): P
             return written;
           })
         : await rewrite(source, undefined, BOLT_DRY_RUN, changes.pacer);
+      if (outputs) await copyToOthers(outputs, changes.pacer);
       // The recovery has named the zeroed objects itself.
       return {
+        layout: 'packed',
         sizeBytes,
         hash,
         recordCount,

@@ -97,6 +97,7 @@ type ParsedOption =
 export interface RestoreRequest extends Omit<RestoreOptions, ParsedOption | keyof RunOptions>, RestoreCaller {
   target: RestoreTarget;
   bump?: number | 'auto' | undefined;
+  /** Undefined selects the layout by the input. */
   layout?: PageLayout | undefined;
   until?: Until | undefined;
   owner?: Owner | undefined;
@@ -179,9 +180,9 @@ function readTarget(options: RestoreOptions): RestoreTarget {
   );
 }
 
-function readLayout({ preserveLayout, quick }: RestoreOptions): PageLayout {
+function readLayout({ preserveLayout, quick }: RestoreOptions): PageLayout | undefined {
   if (preserveLayout) return quick ? 'quick' : 'preserved';
-  if (!quick) return 'packed';
+  if (!quick) return undefined;
   throw new UsageError('usage', `${flagText('quick')} needs ${flagText('preserve-layout')}`);
 }
 

@@ -1,7 +1,7 @@
 /** The rows from which a restore writes its members: those of a backup, or the result of a recovery. */
-import type { Disk } from '../../base/fs/disk.ts';
 import type { Member } from '../../format/proto/member-json.ts';
-import type { DatabaseResult, PageLayout, RowChanges } from './database.ts';
+import type { DatabaseOutputs } from './copies.ts';
+import type { DatabaseResult, RowChanges } from './database.ts';
 import type { OldPaths } from './old-members.ts';
 import type { OldRevision } from '../../inspect/old-revision.ts';
 import type { RestoreResult } from './result.ts';
@@ -13,7 +13,6 @@ export interface RestoreSource {
   /** Undefined if the rows are in no file. */
   sizeBytes: number | undefined;
   digest: RestoreResult['digest'];
-  layout: PageLayout;
   /** The input, if it is a data directory. */
   directory?: OldPaths | undefined;
   /** Raft's members, if the input is a data directory. They overrule the rows. */
@@ -23,8 +22,8 @@ export interface RestoreSource {
   term?: number | undefined;
   /** Returns the bound of the input. It is absent unless the input can hold later revisions than its rows. */
   readOwnRevision: (() => Promise<OldRevision>) | undefined;
-  /** Writes, syncs and verifies the database. Without an output, it only reads the rows. Throws on damage. */
-  write(changes: RowChanges, output: { disk: Disk; path: string } | undefined): Promise<DatabaseResult>;
+  /** Writes, syncs and verifies the databases. Without outputs, it only reads the rows. Throws on damage. */
+  write(changes: RowChanges, outputs: DatabaseOutputs | undefined): Promise<DatabaseResult>;
   /** Throws `backup.changing` if the input has changed since it was opened. */
   assertUnchanged(): void;
 }

@@ -21,7 +21,7 @@ import { assertOriginKnown, originJson } from '../../store/schema/origin.ts';
 import { assertOutside } from '../../output/path.ts';
 import { describeLosses, describeRecovery, verdictJson } from '../../recovery/recover-summary.ts';
 import { type NewCluster, requestedBump } from './cluster.ts';
-import { rehearse, writeDatabase } from './database.ts';
+import { rehearse, writeDatabases } from './database.ts';
 import { assertOptionsApply, openInputRecovery } from './directory.ts';
 import { afterFailedRecovery, explainDamage, findLikelyCause, isInputDamage } from './explain.ts';
 import { assertIncludedFree } from './included.ts';
@@ -166,10 +166,13 @@ async function restoreRecovered(input: OpenedInput, options: RestoreRequest): Pr
 async function restoreBackup(input: OpenedInput, options: RestoreRequest): Promise<RestoreResult> {
   const began = performance.now();
   const { path, context } = input;
-  const { layout = 'packed' } = options;
+  const { layout } = options;
   // Like etcdutl, check the flags and the target before the input.
   const given = await planGivenTargets(path, options, context);
-  using digest = new RequiredDigest(path, { skipHashCheck: options.skipHashCheck ?? false });
+  using digest = new RequiredDigest(path, {
+    skipHashCheck: options.skipHashCheck ?? false,
+    signal: context.signal,
+  });
   try {
     using database = openDatabase(path);
     const facts = readFacts(database, { isQuick: layout === 'quick' });
@@ -183,19 +186,16 @@ async function restoreBackup(input: OpenedInput, options: RestoreRequest): Promi
       facts,
       sizeBytes: database.source.size,
       digest: digest.kind,
-      layout,
       readOwnRevision: undefined,
-      async write(changes, output) {
-        const job = { ...changes, database, facts, layout };
-        const result = await (output ? writeDatabase(output.disk, output.path, job) : rehearse(job));
-        await digest.assertGood(context.signal);
-        return result;
+      write(changes, outputs) {
+        const job = { ...changes, database, facts, digest, layout };
+        return outputs ? writeDatabases(outputs, job) : rehearse(job);
       },
       assertUnchanged: () => digest.assertUnchanged(),
     };
     return await restoreSource(source, { ...options, given, began }, context);
   } catch (error) {
-    throw await findLikelyCause(error, { digest, signal: context.signal });
+    throw await findLikelyCause(error, digest);
   }
 }
 

@@ -1,6 +1,7 @@
 /** The input of a restore: its SHA-256 and its small buckets. */
 import { fstatSync, statSync } from 'node:fs';
 import { FileSource, type Source } from '../../base/fs/source.ts';
+import { isWorthWorker } from '../../base/work/worker-job.ts';
 import { CorruptError, ToolError, UnsupportedError } from '../../errors.ts';
 import { type Backup, readBackup, TRAILER_SIZE } from '../../format/backup/trailer.ts';
 import { BoltFile } from '../../format/bolt/file.ts';
@@ -26,26 +27,28 @@ export interface SnapshotFacts {
   revision: number;
 }
 
-/** The check of the SHA-256 under the rules of a restore, which needs one. It starts before the database is opened. */
+/** The check of the SHA-256 under the rules of a restore, which needs one. It hashes either the input or a copy of it. */
 export class RequiredDigest {
   readonly #source: FileSource;
   readonly #backup: Backup;
-  readonly #check: DigestCheck | undefined;
+  readonly #isChecked: boolean;
+  readonly #signal: AbortSignal | undefined;
+  #check: DigestCheck | undefined;
+  #isProven = false;
 
   /**
-   * Opens the file and starts hashing it. Throws an `io.*` error if the file is unreadable, and `kind.empty` if it is
+   * Opens the file. Throws an `io.*` error if the file is unreadable, and `kind.empty` if it is
    * empty. Throws `backup.digest-missing` if it has no trailer, unless `skipHashCheck` is set.
    */
-  constructor(path: string, options: { skipHashCheck: boolean }) {
+  constructor(path: string, options: { skipHashCheck: boolean; signal?: AbortSignal | undefined }) {
+    this.#signal = options.signal;
     this.#source = new FileSource(path);
     try {
       assertNotEmpty(this.#source);
       this.#backup = readBackup(this.#source);
       assertNothingAppended(this.#source);
       if (!this.#backup.digest && !options.skipHashCheck) throw missingDigest(path);
-      const { databaseSize: contentSize, digest: trailer } = this.#backup;
-      const file = { path, source: this.#source, contentSize, trailer };
-      this.#check = options.skipHashCheck ? undefined : new DigestCheck(file);
+      this.#isChecked = this.#backup.digest !== undefined && !options.skipHashCheck;
     } catch (error) {
       this.#source.close();
       throw error;
@@ -54,12 +57,42 @@ export class RequiredDigest {
 
   get kind(): 'good' | 'skipped' | 'absent' {
     if (!this.#backup.digest) return 'absent';
-    return this.#check ? 'good' : 'skipped';
+    return this.#isChecked ? 'good' : 'skipped';
+  }
+
+  /** Starts hashing the input, unless that has begun or is not needed. */
+  start(): void {
+    if (this.#isChecked && !this.#isProven)
+      this.#check ??= this.#startCheck(this.#source.name, { isGrowing: false });
+  }
+
+  /** Starts hashing a copy of the input that is still being written. Returns undefined if that saves no time. */
+  followCopy(path: string): DigestCheck | undefined {
+    if (this.#isChecked && isWorthWorker(this.#source.size))
+      return this.#startCheck(path, { isGrowing: true });
+    return undefined;
+  }
+
+  /** Returns whether a finished copy has the SHA-256 of the trailer. That proves both the copy and the input. */
+  async isProvenBy(copy: DigestCheck | undefined): Promise<boolean> {
+    try {
+      await copy?.assertGood(this.#signal);
+      this.#isProven = copy !== undefined;
+    } catch (error) {
+      if (!(error instanceof ToolError) || error.code === 'interrupted') throw error;
+    }
+    return this.#isProven;
+  }
+
+  #startCheck(path: string, options: { isGrowing: boolean }): DigestCheck {
+    const { databaseSize: contentSize, digest: trailer } = this.#backup;
+    return new DigestCheck({ path, source: this.#source, contentSize, trailer }, options);
   }
 
   /** Waits for the hash. Throws `backup.digest` if it differs from the trailer, and `interrupted` on an abort. */
-  async assertGood(signal: AbortSignal | undefined): Promise<void> {
-    await this.#check?.assertGood(signal);
+  async assertGood(): Promise<void> {
+    this.start();
+    await this.#check?.assertGood(this.#signal);
   }
 
   /** Throws `backup.changing` if the file was modified or replaced since it was opened. */

@@ -7,15 +7,9 @@ import { commit, type StagedDirectory, stagedList, stageWithin } from '../../bas
 import type { Context } from '../../context.ts';
 import { encodeSourceRecord, SOURCE_RECORD_NAME } from '../../datadir/source-record.ts';
 import { DATABASE_NAME, RANDOM_TOKEN_NAME } from '../../format/datadir.ts';
-import {
-  assertSpace,
-  assertWritable,
-  locateSnapDir,
-  spaceNeeds,
-  locateWalDir,
-} from '../../output/member-target.ts';
-import { copyFile } from '../../store/new-file.ts';
+import { assertWritable, locateSnapDir, locateWalDir } from '../../output/member-target.ts';
 import { hasOwnDefaults, type Local } from './cluster.ts';
+import type { DatabaseOutput } from './copies.ts';
 import type { DatabaseResult } from './database.ts';
 import { describeSource } from './describe-source.ts';
 import { stageIncluded } from './included.ts';
@@ -32,12 +26,10 @@ export async function rehearsePlan({ source, changes, locals }: RestorePlan): Pr
   return result;
 }
 
-interface Place extends Local {
-  /** Disk that gives new files the owner of the target. */
-  disk: Disk;
+/** The staged directories of a member. Its disk gives new files the owner of the target. */
+interface Place extends Local, DatabaseOutput {
   snapDir: string;
   walDir: string;
-  database: string;
 }
 
 /** Creates the directories of all local members, or none. */
@@ -52,11 +44,8 @@ export async function stageAndCommit(
   using staged = stagedList<StagedDirectory>();
   const places = locals.map((local) => stageMember(local, staged, { disk: context.disk, owner }));
   if (options.included) stageIncluded(context.disk, staged, options.included);
-  const [first, ...others] = places as [Place, ...Place[]];
-  const result = await source.write(changes, { disk: first.disk, path: first.database });
+  const result = await source.write(changes, places as [Place, ...Place[]]);
   logChanges({ ...plan, facts: source.facts }, context);
-  assertSpace(spaceNeeds(others, result.sizeBytes));
-  for (const { disk, database } of others) await copyFile(disk, first.database, database, pacer);
   for (const { disk, member, snapDir, walDir } of places) {
     writeMemberFiles(disk, { cluster: plan.cluster, member, target: plan.targetVersion, snapDir, walDir });
   }
@@ -96,8 +85,13 @@ function stageMember(
   const owner = given.owner ?? readOwner(target.dataDir);
   const walDir = stageWithin(given.disk, staged, locateWalDir(target), owner);
   const snapDir = stageWithin(given.disk, staged, locateSnapDir(target), owner);
-  const database = join(snapDir, DATABASE_NAME);
-  return { ...local, disk: ownedDisk(given.disk, owner), walDir, snapDir, database };
+  return {
+    ...local,
+    disk: ownedDisk(given.disk, owner),
+    walDir,
+    snapDir,
+    path: join(snapDir, DATABASE_NAME),
+  };
 }
 
 /** Returns the owner of the directory that new targets replace, or else the user of the etcd that has one as its data. */

@@ -57,7 +57,7 @@ export function summarizeRestore(
     sizeBeforeBytes: source.sizeBytes ?? result.sizeBytes,
     result,
     digest: source.digest,
-    layout: source.layout,
+    layout: result.layout,
     includedPaths: options.included ? listIncludedPaths(options.included) : [],
     space: options.dryRun ? spaceNeeds(locals, result.sizeBytes) : [],
     tookMs: Math.round(performance.now() - began),

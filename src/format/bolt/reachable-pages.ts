@@ -42,6 +42,17 @@ export class ReachablePages {
     return count;
   }
 
+  /** Yields the runs of consecutive pages that no tree or freelist occupies. Call it after all buckets were walked. */
+  *freeRuns(): Generator<{ id: number; count: number }> {
+    const claims = this.#claims;
+    const isFree = (id: number): boolean => claims[id] === CLAIM.none || claims[id] === CLAIM.free;
+    for (let id = 0; id < claims.length; id++) {
+      const first = id;
+      while (isFree(id)) id++;
+      if (id > first) yield { id: first, count: id - first };
+    }
+  }
+
   /** Yields the ids of the pages with `claim` in ascending order. */
   *pages(claim: Claim): Generator<number> {
     for (let id = 0; id < this.#claims.length; id++) if (this.#claims[id] === claim) yield id;

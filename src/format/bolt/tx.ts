@@ -37,6 +37,8 @@ export interface BoltEditorOptions {
   isGrowing?: boolean;
   /** Size of the page cache in bytes. */
   cacheBytes?: number | undefined;
+  /** Receives the pages that each commit has made obsolete. */
+  onReleased?: ((runs: readonly PageRun[]) => void) | undefined;
 }
 
 /**
@@ -99,6 +101,7 @@ export class BoltEditor {
   readonly #pages: PageFile;
   readonly #checker: PageChecker;
   readonly #isGrowing: boolean;
+  readonly #onReleased: BoltEditorOptions['onReleased'];
   /** Reads the live state. */
   readonly reader: TreeReader;
   #live: Meta;
@@ -124,6 +127,7 @@ export class BoltEditor {
     this.#neededCount = free.neededCount;
     this.#fileSize = Math.max(source.size, options.isGrowing ? file.sizeBytes : 0);
     this.#isGrowing = options.isGrowing ?? false;
+    this.#onReleased = options.onReleased;
     this.#pages = new PageFile(this.#growingSource(), file.live.pageSize, file.live.highWaterMark);
     this.#checker = new PageChecker({ file: source.name, claims: undefined });
     this.reader = new TreeReader(this.#pages, this.#checker, options.cacheBytes);
@@ -329,6 +333,7 @@ export class BoltEditor {
     this.#buckets = undefined;
     const runs = this.#freelist ? [...released, this.#freelist] : released;
     this.#freelist = undefined;
+    this.#onReleased?.(runs);
     for (const { id } of released) this.reader.cache.forget(id);
     for (const run of writes) this.#free.keep(run);
     if (this.#holds.size > 0) {

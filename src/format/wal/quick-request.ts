@@ -106,8 +106,7 @@ class RequestReader {
     const outer = this.#enter();
     if (this.#has(OP.put)) return this.#leave(outer, { requestPut: this.#put() });
     if (this.#has(OP.deleteRange)) return this.#leave(outer, { requestDeleteRange: this.#deleteRange() });
-    if (this.#has(OP.range))
-      return this.#leave(outer, { requestRange: this.#range() });
+    if (this.#has(OP.range)) return this.#leave(outer, { requestRange: this.#range() });
     return this.#leave(outer, {});
   }
 

@@ -43,7 +43,7 @@ test('copies a large backup, and gets as many rows as a packed restore', async (
   const options = { initialClusterToken: 'same', bump: 1000 };
   const [copied, packed] = [
     await restore(path, { ...options, layout: 'preserved' }),
-    await restore(other, options),
+    await restore(other, { ...options, layout: 'packed' }),
   ];
   assert.deepEqual([copied.layout, copied.recordCount], ['preserved', packed.recordCount]);
   const { verdict, facts } = await verifySnapshot(`${path}.etcd`, {}, plainContext());
