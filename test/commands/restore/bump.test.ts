@@ -109,6 +109,9 @@ describe('a bump from an old data directory', () => {
   const source = (): string => dirname(memberOf('3.6'));
 
   /** Restores the backup of the fixtures, and returns the new directory with its revision. */
+  /** The bound counts the entry with which the only member joins. */
+  const RESTORED_ENTRY_COUNT = 1;
+
   async function restore(
     t: TestContext,
     options: Partial<RestoreRequest>,
@@ -126,7 +129,10 @@ describe('a bump from an old data directory', () => {
   test('exceeds an earlier restore of the same backup, among several directories', async (t) => {
     resetClock(t);
     const [first, revision] = await restore(t, { oldDataDir: [source()] });
-    assert.equal((await restore(t, { oldDataDir: [source(), first, source()] }))[1], revision + 1e9);
+    assert.equal(
+      (await restore(t, { oldDataDir: [source(), first, source()] }))[1],
+      revision + RESTORED_ENTRY_COUNT + 1e9,
+    );
   });
 
   test('exceeds the end of an input that is restored to an earlier point', async (t) => {
@@ -217,7 +223,8 @@ describe('a bump from an old data directory', () => {
     member.apply(...largePuts(40));
     const database = await member.commit();
     member.apply(...puts(30));
-    assert.equal(await boundOf(await member.directory({ database })), 71);
+    // The stored revision, and one for each entry.
+    assert.equal(await boundOf(await member.directory({ database })), 41 + 72);
     for (const lost of [2, 41]) {
       const dir = await member.directory({ database, cuts: [30] });
       rmSync(join(dir, 'member/wal', readdirSync(join(dir, 'member/wal')).sort()[0]!));
@@ -250,7 +257,7 @@ describe('a bump from an old data directory', () => {
       const given = { ...cluster, services, dryRun: true, ...options };
       return (await restoreSnapshot(fixture('snap/snap-3.6.db'), given, plainContext())).bump?.newRevision;
     };
-    assert.equal(await revisionWith('a'), revision + BUMP_MARGIN);
+    assert.equal(await revisionWith('a'), revision + RESTORED_ENTRY_COUNT + BUMP_MARGIN);
     assert.equal(await revisionWith('another'), 19 + BUMP_MARGIN);
     assert.equal(await revisionWith('a', { bump: 0, oldDataDir: [dataDir] }), undefined);
   });

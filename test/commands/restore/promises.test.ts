@@ -186,7 +186,8 @@ test('restore raises the revision above the highest of several old directories',
   const folder = new Folder(t);
   await folder.run(`restore backup.db --data-dir old --bump-revision ${FAR} --mark-compacted`);
   await folder.run(`restore ${ALONE} --old-data-dir data --old-data-dir old --old-data-dir data`);
-  assert.equal(compactRevision(folder.buckets(RESULT)), FAR + BILLION + 19);
+  // The bound counts the one entry of the restored WAL.
+  assert.equal(compactRevision(folder.buckets(RESULT)), FAR + BILLION + 19 + 1);
 });
 
 test('restore writes the versions of --target-version', async (t) => {
