@@ -27,7 +27,7 @@ import { auditEarlierSpans } from './earlier-spans.ts';
 import { auditEnd, type WalEnds } from './end.ts';
 import { auditEarlyLeases, auditGoal, auditRollback, isRolledBack, type SearchedHistory } from './goal.ts';
 import { auditBounds, holeRevisions } from './holes.ts';
-import { locateDamage, type LocatedDamage } from './located-damage.ts';
+import { locateDamage, type LocatedDamage } from '../../replay/located-damage.ts';
 import { auditRestarts } from './restarts.ts';
 import { auditRestores } from './restores.ts';
 import { auditSecondSource } from './second-source.ts';

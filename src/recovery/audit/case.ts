@@ -11,7 +11,7 @@ import { type AffectedKey, distinct, type Loss, namedKeys, type Uncertainty } fr
 import { BoltView } from '../../store/backend/bolt-view.ts';
 import type { RecoveryClaim } from '../claim.ts';
 import { compareWithWal, type TreeFacts, type WalComparison } from '../facts.ts';
-import type { LocatedDamage } from './located-damage.ts';
+import type { LocatedDamage } from '../../replay/located-damage.ts';
 import type { ScannedDatabase, ScannedWal, Scans } from './scans.ts';
 
 /** Requests that change users, roles or authentication. */

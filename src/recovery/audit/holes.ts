@@ -24,7 +24,7 @@ import { KeyTable, RECORD_START } from '../../store/mvcc/key-table.ts';
 import { encodeRevision, RecordView } from '../../store/mvcc/record.ts';
 import { eachRecord } from '../../store/mvcc/records.ts';
 import { type AuditCase, reportLoss, nameKeys, type LossesAndLimits } from './case.ts';
-import { type Hole, isInHole, type LocatedDamage } from './located-damage.ts';
+import { type Hole, isInHole, type LocatedDamage } from '../../replay/located-damage.ts';
 import type { ScannedDatabase } from './scans.ts';
 
 /** Layout of a key's record: 32-bit words. */

@@ -30,7 +30,7 @@ import { EMPTY_STORE_REVISION, newestRevision } from '../../store/mvcc/newest-re
 import { type Origin, originOf } from '../../store/schema/origin.ts';
 import type { SchemaState } from '../../store/schema/state.ts';
 import type { DatabaseFacts, InputFacts } from '../facts.ts';
-import { locateDamage, type LocatedDamage } from './located-damage.ts';
+import { locateDamage, type LocatedDamage } from '../../replay/located-damage.ts';
 
 /** A data directory or a member directory. */
 export interface ScannedMember {

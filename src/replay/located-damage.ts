@@ -2,24 +2,24 @@
  * Locates the damage of a database: each damaged page is unreadable by its own evidence, and its intact parent gives the
  * range of its rows. The other pages are then trusted as far as those of an undamaged database.
  */
-import { readAt, type Source } from '../../base/fs/source.ts';
-import { compareBytes } from '../../base/bytes/order.ts';
-import type { Pacer } from '../../base/work/pacer.ts';
-import { walkDatabase, type WalkFollower } from '../../check/database.ts';
-import { checkSchema } from '../../check/schema.ts';
-import { affectedBy, type ErrorCode, type Finding, ignoreDamage } from '../../errors.ts';
-import type { KeyBounds } from '../../format/bolt/check.ts';
-import { BoltFile, type Bucket } from '../../format/bolt/file.ts';
-import type { Page } from '../../format/bolt/page.ts';
-import { SECTOR_SIZE } from '../../format/wal/layout.ts';
-import type { RevisionRange } from '../../replay/ranges.ts';
-import type { BackendView, Pair, ScanRange } from '../../store/backend/backend.ts';
-import { BoltView } from '../../store/backend/bolt-view.ts';
-import { readFileParts } from '../../store/file-parts.ts';
-import { compactRevisionOf } from '../../store/mvcc/marks.ts';
-import { EMPTY_STORE_REVISION } from '../../store/mvcc/newest-revision.ts';
-import { RecordView } from '../../store/mvcc/record.ts';
-import { malformedRecord } from '../../store/mvcc/records.ts';
+import { readAt, type Source } from '../base/fs/source.ts';
+import { compareBytes } from '../base/bytes/order.ts';
+import type { Pacer } from '../base/work/pacer.ts';
+import { walkDatabase, type WalkFollower } from '../check/database.ts';
+import { checkSchema } from '../check/schema.ts';
+import { affectedBy, type ErrorCode, type Finding, ignoreDamage } from '../errors.ts';
+import type { KeyBounds } from '../format/bolt/check.ts';
+import { BoltFile, type Bucket } from '../format/bolt/file.ts';
+import type { Page } from '../format/bolt/page.ts';
+import { SECTOR_SIZE } from '../format/wal/layout.ts';
+import type { RevisionRange } from './ranges.ts';
+import type { BackendView, Pair, ScanRange } from '../store/backend/backend.ts';
+import { BoltView } from '../store/backend/bolt-view.ts';
+import { readFileParts } from '../store/file-parts.ts';
+import { compactRevisionOf } from '../store/mvcc/marks.ts';
+import { EMPTY_STORE_REVISION } from '../store/mvcc/newest-revision.ts';
+import { RecordView } from '../store/mvcc/record.ts';
+import { malformedRecord } from '../store/mvcc/records.ts';
 
 /** Consecutive damaged pages of bucket `key`. `last` is Infinity if the end of the bucket is lost. */
 export interface Hole extends RevisionRange {
