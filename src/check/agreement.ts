@@ -8,6 +8,8 @@
  * 4. `live-values`: the live values below the last compaction match their entries.
  * 5. `access`: the leases, users and roles match their last entries, in any part of a WAL.
  * 6. `remaining`: etcd can apply the entries after the consistent index.
+ *
+ * A reader names what it shows. Step 4 then looks only at those keys, and a reader without keys skips the steps 2 to 4.
  */
 import type { Source } from '../base/fs/source.ts';
 import { CorruptError, type Finding, RefusedError, type ToolError, throwDamage } from '../errors.ts';
@@ -25,7 +27,7 @@ import { compareLiveValues } from './agreement/live-values.ts';
 import { checkPosition, isForeignWal } from './agreement/position.ts';
 import { compareRebuilt } from './agreement/rebuilt.ts';
 import { checkRemaining } from './agreement/remaining.ts';
-import type { Subject } from './agreement/subject.ts';
+import { NO_KEYS, type Subject } from './agreement/subject.ts';
 
 /** Size of the largest WAL that is always replayed. A replay takes longer than all other checks together. */
 const SMALL_WAL_BYTES = 8 << 20;
@@ -49,6 +51,16 @@ export async function checkAgreement(subject: Subject): Promise<Comparison | und
   // The database may end before the first WAL entry. That is valid while a database received from the leader is waiting
   // to replace it; see `datadir/start.ts`.
   if (!checkPlacement(subject) || (schema.consistentIndex ?? 0) + 1 < wal.firstIndex) return undefined;
+  if (subject.shown === NO_KEYS) {
+    await compareAccess(subject);
+    const uncompared = {
+      revisionCount: 0,
+      comparedCount: 0,
+      hasComparedAllKeys: false,
+      uncoveredRevisions: [],
+    };
+    return { ...uncompared, alarms: await checkRemaining(subject) };
+  }
   const reportedKeys = new Set<string | undefined>();
   const sink = (finding: Finding): void => {
     reportedKeys.add(finding.where.key);

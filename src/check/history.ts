@@ -38,7 +38,7 @@ const RECORD_SIZE = STATE + 5;
 const CREATE = 4;
 const MOD = CREATE + 1;
 const KEY_OFFSET = CREATE + 2;
-/** Two more words, about the key's newest put: its position among all records, and its sub revision. */
+/** Two more words: the position of the key's newest put among all records, and the sub revision of its newest record. */
 const POSITION = 14;
 const SUB = 15;
 /** An empty store is at revision 1; the first write creates revision 2. */
@@ -63,7 +63,19 @@ interface HistoryOptions {
   keyring?: Keyring | undefined;
 }
 
-export class HistoryCheck {
+/**
+ * The newest record of each key. It has only its revision, whether it is a tombstone, and the lease of the last put.
+ * It is valid until the next call.
+ */
+export interface NewestByKey {
+  /** False if a deleted key may have had a later put than the one whose lease it shows. */
+  readonly isLastPutKnown?: boolean;
+  forEachKey(visit: (key: KeyTable, newest: RecordView) => void): void;
+  /** Looks up the key `bytes[start, end)`. */
+  findNewest(bytes: Uint8Array, start: number, end: number): RecordView | undefined;
+}
+
+export class HistoryCheck implements NewestByKey {
   recordCount = 0;
   tombstoneCount = 0;
   liveKeyCount = 0;
@@ -90,6 +102,7 @@ export class HistoryCheck {
   /** Whether the last compaction is unfinished. If so, any of the records that it covers may already be deleted. */
   readonly #isCompacting: boolean;
   readonly #record = new RecordView();
+  readonly #newest = new RecordView();
   #expectedMain: number;
   #lastSub = -1;
   readonly #findsCollisions: boolean;
@@ -250,10 +263,10 @@ export class HistoryCheck {
       );
     }
     if (state === LIVE) this.liveKeyCount--;
-    const { words, at: from } = this.#keys;
+    const { words, floats, at: from } = this.#keys;
     words[from + STATE] = record.main === this.#compactRevision ? DEAD_AT_COMPACTION : DEAD;
-    words[from + LEASE_LOW] = 0;
-    words[from + LEASE_HIGH] = 0;
+    words[from + SUB] = record.sub;
+    floats[(from >>> 1) + MOD] = record.main;
   }
 
   #checkPut(page: Page, at: number): void {
@@ -350,17 +363,22 @@ export class HistoryCheck {
     return live;
   }
 
-  /** Calls `visit` for each key. `newest` has the lease and revision of its last put, and whether it was deleted since. */
   forEachKey(visit: (key: KeyTable, newest: RecordView) => void): void {
-    const newest = new RecordView();
-    this.#keys.forEach(() => {
-      newest.isTombstone = this.#word(STATE) !== LIVE;
-      newest.main = this.#float(MOD);
-      newest.sub = this.#word(SUB);
-      newest.leaseLow = this.#word(LEASE_LOW);
-      newest.leaseHigh = this.#word(LEASE_HIGH);
-      visit(this.#keys, newest);
-    });
+    this.#keys.forEach(() => visit(this.#keys, this.#readNewest()));
+  }
+
+  findNewest(bytes: Uint8Array, start: number, end: number): RecordView | undefined {
+    return this.#keys.find(bytes, start, end, false) ? this.#readNewest() : undefined;
+  }
+
+  #readNewest(): RecordView {
+    const newest = this.#newest;
+    newest.isTombstone = this.#word(STATE) !== LIVE;
+    newest.main = this.#float(MOD);
+    newest.sub = this.#word(SUB);
+    newest.leaseLow = this.#word(LEASE_LOW);
+    newest.leaseHigh = this.#word(LEASE_HIGH);
+    return newest;
   }
 
   /** Calls `visit` for each live key whose lease is not among `leases`. */

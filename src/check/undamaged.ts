@@ -5,7 +5,7 @@ import { type FindingSink, throwDamage } from '../errors.ts';
 import { BoltFile } from '../format/bolt/file.ts';
 import { isFreelistDamage } from '../format/bolt/freelist.ts';
 import type { SchemaState } from '../store/schema/state.ts';
-import { walkDatabase } from './database.ts';
+import { type DatabaseWalkOptions, walkDatabase } from './database.ts';
 import type { HistoryCheck } from './history.ts';
 import { checkSchema } from './schema.ts';
 
@@ -13,11 +13,12 @@ import { checkSchema } from './schema.ts';
 export async function assertUndamaged(
   source: Source,
   pacer: Pacer,
+  options?: Pick<DatabaseWalkOptions, 'skipsRecords'>,
 ): Promise<{ schema: SchemaState; history: HistoryCheck }> {
   const report: FindingSink = (finding) => {
     if (!isFreelistDamage(finding)) throwDamage(finding);
   };
   const sinks = { pages: report, history: report, schema: report };
-  const walk = await walkDatabase(new BoltFile(source, { report }), sinks, pacer);
+  const walk = await walkDatabase(new BoltFile(source, { report }), sinks, pacer, options);
   return { schema: checkSchema(walk, report), history: walk.history! };
 }

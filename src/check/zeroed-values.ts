@@ -29,6 +29,8 @@ export interface ZeroedValue {
 }
 
 export class ZeroSuspects {
+  /** Whether any record had such zeros, whether or not it is live or of Kubernetes. */
+  hasSeenZeros = false;
   readonly #byKey = new Map<string, ZeroedValue>();
 
   get isEmpty(): boolean {
@@ -39,6 +41,7 @@ export class ZeroSuspects {
   add(record: RecordView, bytes: Uint8Array): void {
     const { keyStart, keyEnd, valueStart, valueEnd, main, sub } = record;
     const hasZeros = hasSuspiciousZeros(bytes, valueStart, valueEnd);
+    this.hasSeenZeros ||= hasZeros;
     if (!hasZeros && this.#byKey.size === 0) return;
     const key = latin1(bytes, keyStart, keyEnd);
     if (hasZeros && isKubernetesValue(key, bytes.subarray(valueStart, valueEnd)))

@@ -5,6 +5,7 @@ import { readState } from '../recovery/state.ts';
 import { schemaRows } from '../store/backend/stored-rows.ts';
 import type { Row } from '../store/schema/rows.ts';
 import { decodeSchema, type SchemaState } from '../store/schema/state.ts';
+import { NO_KEYS } from '../check/agreement/subject.ts';
 
 export interface StoredSchema {
   state: SchemaState;
@@ -19,9 +20,14 @@ export async function readSchema(
   { walDir, onFinding: report }: { walDir?: string | undefined; onFinding: FindingSink },
   context: Context,
 ): Promise<StoredSchema> {
-  return await readState(path, { walDir, report, takesNewest: true }, context, async (state) => {
-    const rows = schemaRows(state.rows);
-    const decoded = decodeSchema(rows, { file: state.databaseName, report: state.report });
-    return { rows, state: decoded, isDamaged: state.firstDamage() !== undefined };
-  });
+  return await readState(
+    path,
+    { walDir, report, takesNewest: true, shown: NO_KEYS },
+    context,
+    async (state) => {
+      const rows = schemaRows(state.rows);
+      const decoded = decodeSchema(rows, { file: state.databaseName, report: state.report });
+      return { rows, state: decoded, isDamaged: state.firstDamage() !== undefined };
+    },
+  );
 }

@@ -148,7 +148,9 @@ async function buildCandidate(
     if (!(await isUsable(database, tree, { ...readable, wals: isRestoredFrom ? [] : readable.wals })))
       return undefined;
     // The base is read again without checks of its values, so a new read error must not yield zeros.
-    const rows = new BoltView(tree === database.live ? database.file : database.strictOlder());
+    const rows = database
+      .treeFacts(tree)
+      .view(tree === database.live ? database.file : database.strictOlder());
     const { wal } = readable;
     // A complete WAL shows the first outcome of the entries that this state would apply a second time.
     const isComplete = wal.isFromStart && wal.reach({ index: 0, term: undefined }) === wal.lastIndex;

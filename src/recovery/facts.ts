@@ -11,7 +11,7 @@ import { plural } from '../base/text/humanize.ts';
 import { once } from '../base/work/once.ts';
 import type { Pacer } from '../base/work/pacer.ts';
 import { checkAgreement } from '../check/agreement.ts';
-import type { AbsentWrite, Subject } from '../check/agreement/subject.ts';
+import { type AbsentWrite, NO_KEYS, type Subject } from '../check/agreement/subject.ts';
 import type { HistoryCheck } from '../check/history.ts';
 import { CorruptError, type Finding, ignoreDamage, ToolError } from '../errors.ts';
 import { type Metas, readMetas, withOlderMeta } from '../format/bolt/meta.ts';
@@ -23,33 +23,50 @@ import { type WalReading, readWal } from '../datadir/wal-reading.ts';
 import { type LastPosition, scanLastPosition } from '../replay/last-position.ts';
 import { BoltView } from '../store/backend/bolt-view.ts';
 import { readFileParts } from '../store/file-parts.ts';
+import { findDamageIn, type LocatedDamage, surveyTree, type TreeSurvey } from '../replay/located-damage.ts';
+import { hashSpans } from '../replay/hashed-puts.ts';
+import { NewestIndex } from '../replay/newest-index.ts';
+import { fillHoles, type FillingWal } from '../replay/rebuild/holes.ts';
+import { type BackendView, layeringOf } from '../store/backend/backend.ts';
+import type { SchemaState } from '../store/schema/state.ts';
+import { spawnWorker } from '../base/work/program.ts';
+import { isWorthWorker, type PendingJob, startJob } from '../base/work/worker-job.ts';
+import type { ScannedPosition } from '../replay/last-position-worker.ts';
 import { assertUndamaged } from '../check/undamaged.ts';
+import { ShownCollector, type ShownPart } from '../replay/shown-records.ts';
 
 /** The facts of one recovery. It keeps the databases open until it is disposed of. */
 export class InputFacts implements Disposable {
   readonly pacer: Pacer;
+  readonly #shown: ShownPart | undefined;
   readonly #databases = new Map<string, DatabaseFacts>();
-  readonly #wals = new Map<string, Promise<WalReading>>();
+  readonly #wals = new Map<string, Promise<WalFacts>>();
 
-  constructor(pacer: Pacer) {
+  /** With `shown`, the facts serve only a reader of that part, and never an audit. */
+  constructor(pacer: Pacer, shown?: ShownPart) {
     this.pacer = pacer;
+    this.#shown = shown;
   }
 
   /** Throws `io.` errors if the file cannot be opened. */
   database(path: string): DatabaseFacts {
-    return ensure(this.#databases, path, () => new DatabaseFacts(path, this.pacer));
+    return ensure(this.#databases, path, () => new DatabaseFacts(path, this.pacer, this.#shown));
   }
 
-  wal(segments: readonly Segment[]): Promise<Readonly<WalReading>> {
-    return ensure(this.#wals, segments.map(({ path }) => path).join('\0'), () =>
-      readWal(segments, 'salvage', this.pacer),
-    );
+  wal(segments: readonly Segment[]): Promise<Readonly<WalFacts>> {
+    return ensure(this.#wals, segments.map(({ path }) => path).join('\0'), async () => {
+      const reading = await readWal(segments, 'salvage', this.pacer);
+      return { ...reading, hashSpans: once(() => hashSpans(reading.wal, this.pacer)) };
+    });
   }
 
   [Symbol.dispose](): void {
-    for (const { file } of this.#databases.values()) file.close();
+    for (const database of this.#databases.values()) database.close();
   }
 }
+
+/** A scanned WAL. */
+export type WalFacts = WalReading & FillingWal;
 
 /** A database file or a backup that may be damaged, truncated or on a failing disk. */
 export class DatabaseFacts {
@@ -69,7 +86,10 @@ export class DatabaseFacts {
   /** Checks the live tree. Returns its first damage, or else the result of the SHA-256. */
   readonly check: () => Promise<{ damage?: CorruptError; digest?: 'good' | 'wrong' }>;
 
-  constructor(path: string, pacer: Pacer) {
+  /** The scan for the last position. It begins on another core as soon as the tree shows damage. */
+  #positionJob: PendingJob<ScannedPosition> | undefined;
+
+  constructor(path: string, pacer: Pacer, shown: ShownPart | undefined) {
     this.file = new FileSource(path);
     this.source = this.sectors.wrap(this.file);
     try {
@@ -80,9 +100,9 @@ export class DatabaseFacts {
       this.metaDamage = error as CorruptError;
     }
     const older = this.metas && withOlderMeta(this.source, this.metas);
-    this.live = new TreeFacts(this.source, this.sectors, pacer);
-    this.older = older && new TreeFacts(older, this.sectors, pacer);
-    this.lastPosition = once(() => scanLastPosition({ source: this.source, pageSize: this.pageSize, pacer }));
+    this.live = new TreeFacts(this.source, this.sectors, pacer, { shown });
+    this.older = older && new TreeFacts(older, this.sectors, pacer, { later: this.live });
+    this.lastPosition = once(() => this.#findLastPosition(pacer));
     this.check = once(() => this.#check());
   }
 
@@ -95,10 +115,27 @@ export class DatabaseFacts {
     return this.metas?.slots.every(({ meta }) => meta !== undefined) ?? false;
   }
 
+  close(): void {
+    this.#positionJob?.cancel();
+    this.file.close();
+  }
+
+  /** A worker stops at an unreadable sector, which only this thread skips. */
+  async #findLastPosition(pacer: Pacer): Promise<LastPosition> {
+    const scanned = await this.#positionJob?.result.catch(() => undefined);
+    if (scanned?.fingerprint === this.file.fingerprint) return scanned.position;
+    return await scanLastPosition({ source: this.source, pageSize: this.pageSize, pacer });
+  }
+
   async #check(): ReturnType<DatabaseFacts['check']> {
     const { databaseSize = 0, digest: stored } = this.metas ? readFileParts(this.source, this.metas) : {};
     using digest = stored && startSha256({ path: this.file.name, length: databaseSize });
     const damage = await this.live.findDamage();
+    if (damage && isWorthWorker(this.file.size))
+      this.#positionJob = startJob(spawnWorker('position'), {
+        path: this.file.name,
+        pageSize: this.pageSize,
+      });
     if (damage || !digest) return { ...(damage && { damage }) };
     const computed = await digest.result.catch((error: unknown) => {
       if (error instanceof ToolError && error.code === 'io.failed') return new Uint8Array();
@@ -113,38 +150,90 @@ export class TreeFacts {
   readonly source: Source;
   /** Checks every page and row, and returns the first damage. */
   readonly findDamage: () => Promise<CorruptError | undefined>;
+  /** The part to which the comparisons are limited. It is set by the walk of an undamaged tree. */
+  shown: Subject['shown'];
   readonly #pacer: Pacer;
+  readonly #survey: () => Promise<TreeSurvey>;
   readonly #comparisons = new Map<EffectiveWal, Map<number | undefined, Promise<WalComparison>>>();
-  #history: HistoryCheck | undefined;
+  readonly #fillings = new Map<EffectiveWal, Promise<FilledTree | undefined>>();
 
-  constructor(source: Source, sectors: BadSectors, pacer: Pacer) {
+  /** `later` is the tree of the next commit. */
+  constructor(
+    source: Source,
+    sectors: BadSectors,
+    pacer: Pacer,
+    { later, shown }: { later?: TreeFacts; shown?: ShownPart | undefined },
+  ) {
     this.source = source;
     this.#pacer = pacer;
+    this.#survey = once(async () => {
+      if (shown === NO_KEYS) {
+        this.shown = shown;
+        await assertUndamaged(source, pacer, { skipsRecords: true });
+        return {};
+      }
+      const collector = shown && new ShownCollector(shown);
+      const survey = await surveyTree(source, pacer, collector && ((leaf) => collector.leaf(leaf)));
+      if (!survey.damage) this.shown = collector?.records;
+      return survey;
+    });
     this.findDamage = once(async () => {
-      const damage = await this.#walk();
+      const shared = later && findDamageIn(source, (await later.locate())?.holes ?? []);
+      const damage = shared ?? (await this.#survey()).damage;
       return describeBadSectors(sectors) ?? damage;
+    });
+  }
+
+  /** Returns the rows. `source` may be a strict view of the same tree. */
+  view(source = this.source): BackendView {
+    return new BoltView(source, { tree: this });
+  }
+
+  /** Returns undefined if no damage is visible in the pages, or if some of it cannot be located. */
+  async locate(): Promise<LocatedDamage | undefined> {
+    return (await this.#survey()).located;
+  }
+
+  /** Returns the check of the records, if `rows` are this tree or its intact rows, with changes. */
+  async findHistory(rows: BackendView): Promise<HistoryCheck | undefined> {
+    const { history, damage, located } = await this.#survey();
+    return layeringOf(rows, 'key').stored === (damage ? located?.intactRows : this) ? history : undefined;
+  }
+
+  /** Returns the tree with every lost record, if the WAL of its directory supplies them. */
+  fill(own: FillingWal): Promise<FilledTree | undefined> {
+    return ensure(this.#fillings, own.wal, async () => {
+      const located = await this.locate();
+      const rows = located && (await fillHoles(located, own, this.#pacer).catch(ignoreDamage));
+      return rows && { rows, wal: own.wal, compare: once(() => this.#compare(rows, own.wal)) };
     });
   }
 
   /** Compares an undamaged tree with a WAL, given the term of its last entry. */
   compareWith(wal: EffectiveWal, term: number | undefined): Promise<WalComparison> {
     const byTerm = ensure(this.#comparisons, wal, () => new Map<typeof term, Promise<WalComparison>>());
-    return ensure(byTerm, term, () => {
-      const [file, rows] = [this.source.name, new BoltView(this.source)];
-      const schema = { ...schemaOfView(rows, file, () => {}), term };
-      return compareWithWal({ file, rows, schema, wal, history: this.#history, pacer: this.#pacer });
-    });
+    return ensure(byTerm, term, () => this.#compare(this.view(), wal, { term }));
   }
 
-  async #walk(): Promise<CorruptError | undefined> {
-    try {
-      this.#history = (await assertUndamaged(this.source, this.#pacer)).history;
-      return undefined;
-    } catch (error) {
-      if (error instanceof CorruptError) return error;
-      throw error;
-    }
+  async #compare(
+    rows: BackendView,
+    wal: EffectiveWal,
+    changes: Partial<SchemaState> = {},
+  ): Promise<WalComparison> {
+    const file = this.source.name;
+    const schema = { ...schemaOfView(rows, file, () => {}), ...changes };
+    const walked = await this.findHistory(rows);
+    const history = walked && new NewestIndex(walked, rows);
+    return await compareWithWal({ file, rows, schema, wal, history, shown: this.shown, pacer: this.#pacer });
   }
+}
+
+/** A damaged tree whose holes the WAL of its directory has filled. */
+export interface FilledTree {
+  rows: BackendView;
+  wal: EffectiveWal;
+  /** Compares the rows with that WAL. */
+  compare: () => Promise<WalComparison>;
 }
 
 /** The outcome of `checkAgreement`. */

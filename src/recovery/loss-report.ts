@@ -16,8 +16,9 @@ import {
   type Uncertainty,
 } from '../replay/losses.ts';
 import { countRevisions } from '../replay/ranges.ts';
-import { RecordView } from '../store/mvcc/record.ts';
+import { encodeRevision, RecordView } from '../store/mvcc/record.ts';
 import { eachRecord } from '../store/mvcc/records.ts';
+import { layeringOf } from '../store/backend/backend.ts';
 import { type ReadableInputs, UndecidedDifference } from './bases.ts';
 import { readRecord } from './pages/found-record.ts';
 import { scanRoots } from './pages/page-scan.ts';
@@ -245,8 +246,9 @@ function* deletedKeys(result: Attempt): Generator<AffectedKey> {
   }
 }
 
-async function countSources(result: Attempt, { wals, pacer }: ReadableInputs): Promise<SourceCount[]> {
+async function countSources(result: Attempt, inputs: ReadableInputs): Promise<SourceCount[]> {
   const { base, salvaged, revision } = result;
+  const walPath = inputs.wals[0]?.path ?? '';
   const sources: SourceCount[] = [];
   const findOrAddSource = ({ path, by }: Omit<SourceCount, 'recordCount'>): SourceCount => {
     let source = sources.find((counted) => counted.by === by && counted.path === path);
@@ -257,10 +259,32 @@ async function countSources(result: Attempt, { wals, pacer }: ReadableInputs): P
     for (const { main, origin } of salvaged.records)
       if (main <= revision) findOrAddSource(origin).recordCount++;
   } else if (base.revision > 1) {
-    const source = findOrAddSource({ path: base.path, by: 'tree' });
-    await eachRecord(result.rows, { pacer }, ({ main }) => main <= base.revision && ++source.recordCount > 0);
+    const filledCount =
+      base.kind === 'salvaged records' ? layeringOf(base.rows, 'key').changedKeys.length : 0;
+    findOrAddSource({ path: base.path, by: 'tree' }).recordCount =
+      (await countBaseRecords(result, inputs)) - filledCount;
+    if (filledCount > 0) findOrAddSource({ path: walPath, by: 'WAL' }).recordCount = filledCount;
   }
   for (const { value } of addedRecords(result))
-    if (value.length > 0) findOrAddSource({ path: wals[0]!.path, by: 'WAL' }).recordCount++;
+    if (value.length > 0) findOrAddSource({ path: walPath, by: 'WAL' }).recordCount++;
   return sources;
+}
+
+/** Returns the number of records that the result has kept of its base. The walk of its tree has usually counted them. */
+async function countBaseRecords(
+  { base, rows }: Attempt,
+  { databases, pacer }: ReadableInputs,
+): Promise<number> {
+  const { facts } = databases.find(({ name }) => name === base.path)!;
+  const history = await (base.kind === 'older meta page' ? facts.older! : facts.live).findHistory(rows);
+  const end = encodeRevision(base.revision + 1, 0);
+  let count = history?.recordCount ?? 0;
+  if (!history) await eachRecord(rows, { pacer }, () => void count++, { to: end });
+  const filledKeys = new Set(layeringOf(base.rows, 'key').changedKeys);
+  for (const name of history ? new Set(layeringOf(rows, 'key').changedKeys) : []) {
+    const isKept = rows.get('key', fromLatin1(name)) !== undefined;
+    if (filledKeys.has(name)) count += Number(isKept);
+    else if (!isKept && name < latin1(end)) count--;
+  }
+  return count;
 }

@@ -7,7 +7,7 @@ import type { Source } from '../base/fs/source.ts';
 import { plural } from '../base/text/humanize.ts';
 import type { Pacer } from '../base/work/pacer.ts';
 import { countWrites } from '../check/agreement/writes.ts';
-import { CorruptError, type ErrorCode, type Finding, findingOf } from '../errors.ts';
+import { CorruptError, type ErrorCode, type Finding, findingOf, ignoreDataError } from '../errors.ts';
 import { BoltFile } from '../format/bolt/file.ts';
 import { listMemberFiles, parseSnapIndex } from '../input/member-files.ts';
 import type { OpenedInput } from '../input/input.ts';
@@ -21,13 +21,23 @@ import { emptyDatabase } from '../store/empty-database.ts';
 import { describeUnused } from '../store/schema/origin.ts';
 import type { Loss } from '../replay/losses.ts';
 import { STALE_KEYS } from '../store/mvcc/records.ts';
+import { NO_KEYS } from '../check/agreement/subject.ts';
+import { narrowView, type ShownPart } from '../replay/shown-records.ts';
+import type { BackendView } from '../store/backend/backend.ts';
 import type { RecoveryBaseKind } from './claim.ts';
 import { InputFacts } from './facts.ts';
 import { RecoveryInputs } from './inputs/inputs.ts';
 import { planRecovery, type RecoveryOptions, type RecoveryPlan } from './plan.ts';
 
+interface MemberOptions extends RecoveryOptions {
+  /** The part that the caller reads. The comparison with the WAL leaves out the rest. */
+  shown?: ShownPart | undefined;
+}
+
 export interface MemberPlan extends Disposable {
   plan: RecoveryPlan;
+  /** The rows of the plan. Their scans may leave out the records that are not shown. */
+  rows: BackendView;
   facts: InputFacts;
   /** The file under the rows of the plan. It is an empty database if the rows come from several places. */
   database: Database<Source>;
@@ -58,13 +68,26 @@ export const BASE_NAMES: Record<RecoveryBaseKind, string> = {
  */
 export async function planMember(
   inputs: readonly [OpenedInput, ...OpenedInput[]],
-  options: RecoveryOptions,
+  options: MemberOptions,
+  pacer: Pacer,
+): Promise<MemberPlan> {
+  if (options.shown !== NO_KEYS) return await planShown(inputs, options, pacer);
+  const member = await planShown(inputs, options, pacer).catch(ignoreDataError);
+  if (member?.damage.length === 0) return member;
+  // Only the records can show the extent of the damage, and a way around it.
+  member?.[Symbol.dispose]();
+  return await planShown(inputs, { ...options, shown: undefined }, pacer);
+}
+
+async function planShown(
+  inputs: readonly [OpenedInput, ...OpenedInput[]],
+  { shown, ...options }: MemberOptions,
   pacer: Pacer,
 ): Promise<MemberPlan> {
   const [member] = inputs;
   const { walDir } = member.walFiles;
   requireSegments(walDir);
-  const facts = new InputFacts(pacer);
+  const facts = new InputFacts(pacer, shown);
   let files: RecoveryInputs | undefined;
   try {
     const read = await RecoveryInputs.read(inputs, facts);
@@ -77,6 +100,7 @@ export async function planMember(
     const isCurrent = warnings.length + damage.length === 0 && wal.lastIndex <= plan.base.index!;
     return {
       plan,
+      rows: narrowRows(plan, facts),
       facts,
       database: openBaseFile(plan, facts),
       wal,
@@ -104,6 +128,11 @@ export function assertExact({ plan: { obstacle, claim }, damage }: MemberPlan): 
 
 /** Returns the index of the last entry that the rows of a plan reflect, or 0 if it is unknown. */
 const lastApplied = ({ replay, base }: RecoveryPlan): number => replay?.to ?? base.index ?? 0;
+
+function narrowRows({ base, rows }: RecoveryPlan, facts: InputFacts): BackendView {
+  const { shown } = base.kind === 'database' ? facts.database(base.path).live : {};
+  return typeof shown === 'object' ? narrowView(rows, shown) : rows;
+}
 
 function openBaseFile({ base: { kind, path } }: RecoveryPlan, facts: InputFacts): Database<Source> {
   if (kind === 'empty database' || kind === 'salvaged records') return emptyDatabase(path, '3.6');

@@ -201,7 +201,7 @@ async function planFrom(inputs: UsedInputs, options: PlannerOptions, pacer: Pace
     claim: {
       ...toClaim(attempt),
       restoredFrom,
-      salvagedFrom: attempt.salvaged && !attempt.behindGap ? base.path : undefined,
+      salvagedFrom: base.kind === 'salvaged records' && !attempt.behindGap ? base.path : undefined,
       searched: searched && toClaim(searched),
       until,
       keepTail,
@@ -415,6 +415,8 @@ async function bestAttempt(goal: Goal, planning: Planning): Promise<Attempt> {
 async function findAttempt(goal: Goal, planning: Planning): Promise<Attempt | undefined> {
   const job = { ...planning, goal };
   const exact = await preferCompleteWal(await fromUndamaged(job), job);
+  const filled = exact ? undefined : await fromFilled(job);
+  if (filled) return filled;
   let isSalvaged = !exact;
   for (const database of exact?.isAtGoal === false ? planning.databases : [])
     isSalvaged ||= await mayBeLater(database, exact!, planning.pacer);
@@ -494,6 +496,21 @@ function isFurther(a: Replayed, b: Replayed): boolean {
 /** Returns whether a state does not lie on the WAL. Its consistent index may be damaged. */
 function isDetached({ point }: Replayed, wal: MergedWal): boolean {
   return point === undefined || wal.termAt(point.index) === undefined || wal.contradicts(point);
+}
+
+/** Advances the only database without a salvage, if its WAL supplies every lost record and agrees with the others. */
+async function fromFilled(job: Planning & ReplayJob): Promise<Attempt | undefined> {
+  const [database, ...others] = job.databases;
+  if (!database?.damage || !database.isRootCertain || database.origin) return undefined;
+  const own = database.member?.wal;
+  const { index, isOpenEnded, revision, compactRevision, finishedRevision, schema } = database.live!;
+  const isWhole = index !== undefined && !isOpenEnded && finishedRevision === compactRevision;
+  if (!own || !isWhole || others.length > 0 || job.goal !== EVERYTHING) return undefined;
+  const filled = await database.facts.live.fill(own);
+  if (!filled || (await filled.compare()).findings.length > 0) return undefined;
+  const point = { index, term: schema.term ?? own.wal.termAt(index) };
+  const state = { rows: filled.rows, point, revision, compactRevision };
+  return await replayTo({ ...state, kind: 'salvaged records', path: database.name, losses: [] }, job);
 }
 
 async function fromSalvage(

@@ -47,6 +47,7 @@ import { ORIGIN_KEY, originOf } from '../store/schema/origin.ts';
 import { type MemberPlan } from './member-state.ts';
 import { LenientView } from '../replay/lenient-view.ts';
 import type { Until } from '../replay/until.ts';
+import type { ShownPart } from '../replay/shown-records.ts';
 
 export interface StateOptions extends Pick<InputOptions, 'takesNewest'> {
   /** The words that name `revision` in a hint. Defaults to `--rev`. */
@@ -64,6 +65,8 @@ export interface StateOptions extends Pick<InputOptions, 'takesNewest'> {
   encryptionConfig?: string | undefined;
   /** Whether to leave out the check of the SHA-256. Only a caller that also runs `verify` on the input sets it. */
   isVerified?: boolean | undefined;
+  /** The part that the caller reads. For a member, only that is compared with the WAL, and scans may leave out the rest. */
+  shown?: ShownPart | undefined;
   /** Receives each finding once. */
   report: FindingSink;
 }
@@ -184,7 +187,8 @@ export async function readOpenedState<T>(
   const copy = isLive && !hasDigest(files) ? await openConsistentCopy(files.database, context) : undefined;
   // A concurrent writer can cause false findings, so they are held back until the input is known to be unchanged.
   const findings = new Damage(copy || files.kind === 'backup' ? report : undefined);
-  const member = files.walDir !== undefined && !isLive ? await tryMember(input, findings) : undefined;
+  const member =
+    files.walDir !== undefined && !isLive ? await tryMember(input, options, findings) : undefined;
   using opened = member ?? withoutWal(copy ?? openDatabase(files.database));
   const { database } = opened;
   // The planner has checked the SHA-256 of a member's database.
@@ -238,11 +242,20 @@ function hasDigest({ kind, database: path }: InputPaths): boolean {
 }
 
 /** Plans the state of a stopped member. If it has a database but no state, reports the reason to `damage` and returns undefined. */
-async function tryMember(input: OpenedInput, damage: Damage): Promise<MemberPlan | undefined> {
+async function tryMember(
+  input: OpenedInput,
+  { shown, until }: StateOptions,
+  damage: Damage,
+): Promise<MemberPlan | undefined> {
   // A single file needs no planner, so it is loaded only here.
   const { planMember } = await import('./member-state.ts');
   try {
-    return await planMember([input], {}, new Pacer({ signal: input.context.signal }));
+    // The search for a point reads other keys too.
+    return await planMember(
+      [input],
+      { shown: until ? undefined : shown },
+      new Pacer({ signal: input.context.signal }),
+    );
   } catch (error) {
     if (!isDataError(error) || error instanceof UnsupportedError || !isThere(input.files.database))
       throw error;
@@ -406,12 +419,12 @@ function readFileRows(database: Database<Source>, { add }: Damage): BackendView 
 }
 
 function readMemberRows(
-  { plan, damage, warnings, notes }: MemberPlan,
+  { rows, damage, warnings, notes }: MemberPlan,
   file: string,
   { add }: Damage,
 ): BackendView {
   damage.forEach(add);
   for (const message of [...warnings, ...notes])
     add({ code: 'log.replay', severity: 'note', where: { file }, message });
-  return plan.rows;
+  return rows;
 }

@@ -10,7 +10,7 @@ import type { User } from '../format/proto/authpb.ts';
 import { keyValue } from '../format/proto/mvccpb.ts';
 import { schemaOfView } from '../datadir/schema-reader.ts';
 import { isSameTtl } from '../store/apply/leases.ts';
-import type { BackendView, Pair } from '../store/backend/backend.ts';
+import { type BackendView, layeringOf, type Pair, readChanged } from '../store/backend/backend.ts';
 import { Overlay } from '../store/backend/overlay.ts';
 import { AtRevision } from '../store/mvcc/at-revision.ts';
 import { KeyDirectory } from '../store/mvcc/key-directory.ts';
@@ -59,7 +59,13 @@ export async function findDifferentRow(
   pacer: Pacer,
 ): Promise<string | undefined> {
   for (const bucket of buckets) {
-    for (const [x, y] of zip(a.scan(bucket), b.scan(bucket), compareRows)) {
+    const [left, right] = [layeringOf(a, bucket), layeringOf(b, bucket)];
+    // Stored rows need no comparison with themselves.
+    const changedKeys =
+      left.stored === right.stored ? [...left.changedKeys, ...right.changedKeys] : undefined;
+    const readRows = (view: BackendView): Iterable<Pair> =>
+      changedKeys ? readChanged(view, bucket, changedKeys) : view.scan(bucket);
+    for (const [x, y] of zip(readRows(a), readRows(b), compareRows)) {
       if (!x || !y || !isSameValue(bucket, x.value, y.value)) return `a row of bucket ${bucket} differs`;
       if (pacer.isDue()) await pacer.yieldIfDue();
     }

@@ -3,7 +3,6 @@
  * the end of the database. These rules also work on a span before a gap, but a failed put can mislead them. So they make a
  * recovery PARTIAL, and never a database DAMAGED.
  */
-import { crc32c } from '../base/hash/crc32c.ts';
 import { fromLatin1, latin1, partitionPoint } from '../base/bytes/order.ts';
 import type { Pacer } from '../base/work/pacer.ts';
 import { DISTINCTIVE_BYTES } from '../check/agreement/live-values.ts';
@@ -12,16 +11,16 @@ import { ignoreDamage } from '../errors.ts';
 import { keyValue, type KeyValue } from '../format/proto/mvccpb.ts';
 import type { PutRequest, RequestOp } from '../format/proto/rpcpb.ts';
 import { SECTOR_SIZE } from '../format/wal/layout.ts';
-import type { EntrySpan } from '../datadir/effective-wal.ts';
+import { type EntrySpan, isCertainSpan } from '../datadir/effective-wal.ts';
 import type { BackendView } from '../store/backend/backend.ts';
 import { Overlay } from '../store/backend/overlay.ts';
 import { valueOf } from '../store/mvcc/key-value.ts';
-import { encodeRevision } from '../store/mvcc/record.ts';
-import { eachRecord } from '../store/mvcc/records.ts';
+import { encodeRevision, type RecordView } from '../store/mvcc/record.ts';
 import { MvccStore } from '../store/mvcc/store.ts';
 import type { SchemaState } from '../store/schema/state.ts';
 import { type Anchor, findAnchors } from './rebuild/anchors.ts';
 import { writeIn } from './shared-history.ts';
+import { certainPuts, type HashedPair, type HashedSpan, hashPair } from './hashed-puts.ts';
 
 /** Size above which a value continues in an overflow page, which can be stale on its own. */
 const PAGE_BYTES = 4096;
@@ -58,36 +57,28 @@ interface LoggedPut {
 export class PutDigests {
   readonly #sorted: Float64Array;
 
-  private constructor(digests: readonly number[]) {
-    this.#sorted = Float64Array.from(digests).sort();
-  }
-
-  static async read(spans: readonly EntrySpan[], pacer: Pacer): Promise<PutDigests> {
-    const digests: number[] = [];
-    for (const span of spans)
-      for (const { put } of putsIn(span, Infinity)) {
-        digests.push(digestPut(put.key, put.value), ...partialDigests(put.key, put.value));
-        if (pacer.isDue()) await pacer.yieldIfDue();
-      }
-    return new PutDigests(digests);
+  constructor(puts: readonly HashedPair[]) {
+    this.#sorted = new Float64Array(3 * puts.length);
+    for (const [i, put] of puts.entries()) this.#sorted.set([digestPut(put), ...partialDigests(put)], 3 * i);
+    this.#sorted.sort();
   }
 
   get isEmpty(): boolean {
     return this.#sorted.length === 0;
   }
 
-  has(key: Uint8Array, value: Uint8Array): boolean {
-    return this.#includes(digestPut(key, value));
+  has(pair: HashedPair): boolean {
+    return this.hasSize(pair) && this.#includes(digestPut(pair));
   }
 
   /** Returns whether a put has the key, and the size of the value. */
-  hasSize(key: Uint8Array, value: Uint8Array): boolean {
-    return this.#includes(partialDigest(key, value));
+  hasSize({ keyCrc, valueSize }: HashedPair): boolean {
+    return this.#includes(partialDigest(keyCrc, valueSize));
   }
 
   /** Returns whether a put has the key and the size of the value, or the value and the size of the key. */
-  hasSimilar(key: Uint8Array, value: Uint8Array): boolean {
-    return partialDigests(key, value).some((shape) => this.#includes(shape));
+  hasSimilar(pair: HashedPair): boolean {
+    return partialDigests(pair).some((shape) => this.#includes(shape));
   }
 
   #includes(digest: number): boolean {
@@ -211,11 +202,11 @@ async function* candidatesIn(
   const byShape = new Map<number, RecordPosition>();
   for (const position of unmatched) {
     const { key, value } = read(position);
-    for (const shape of partialDigests(key, value)) byShape.set(shape, position);
+    for (const shape of partialDigests(hashPair(key, value))) byShape.set(shape, position);
   }
   for (const write of putsIn(span, state.index)) {
     const { put } = write;
-    const similar = partialDigests(put.key, put.value).flatMap((shape) => byShape.get(shape) ?? []);
+    const similar = partialDigests(hashPair(put.key, put.value)).flatMap((shape) => byShape.get(shape) ?? []);
     const candidates = similar.map(read).flatMap((record) => {
       const place = placePut(write, anchors, span, state);
       return record.modRevision > place.after
@@ -251,34 +242,39 @@ function placePut(
 }
 
 /**
- * Returns the `latin1` keys whose live value matches no put, and differs from one as only damage does. It needs no place,
- * so it also serves rows that were put together from pieces.
+ * Finds the live values that match no put, and differ from one as only damage does, while the caller passes each record to
+ * it. It needs no place, so it also serves rows that were put together from pieces.
  */
-export async function findDamagedCopies(
-  rows: BackendView,
-  spans: readonly EntrySpan[],
-  pacer: Pacer,
-): Promise<string[]> {
-  if (spans.length === 0) return [];
-  const puts = await PutDigests.read(spans, pacer);
+export class DamagedCopySearch {
+  readonly #spans: readonly HashedSpan[];
+  readonly #puts: PutDigests;
   /** The live records that equal no put, although one has their key and size. */
-  const suspects = new Map<string, RecordPosition>();
-  await eachRecord(rows, { pacer }, (record, { value: bytes }) => {
-    const key = bytes.subarray(record.keyStart, record.keyEnd);
-    const value = bytes.subarray(record.valueStart, record.valueEnd);
-    if (!record.isTombstone && !record.isEmpty && puts.hasSize(key, value) && !puts.has(key, value))
-      suspects.set(latin1(key), { main: record.main, sub: record.sub });
-    else if (suspects.size > 0) suspects.delete(latin1(key));
-  });
-  const altered = new Set<string>();
-  for (const span of suspects.size > 0 ? spans : [])
-    for (const { put } of putsIn(span, Infinity)) {
-      if (pacer.isDue()) await pacer.yieldIfDue();
-      const at = suspects.get(latin1(put.key));
-      if (at && isDamagedCopy(put.value, valueOf(rows.get('key', encodeRevision(at.main, at.sub))!)))
-        altered.add(latin1(put.key));
-    }
-  return [...altered];
+  readonly #suspects = new Map<string, RecordPosition>();
+
+  constructor(spans: readonly HashedSpan[]) {
+    this.#spans = spans.filter(({ span }) => isCertainSpan(span));
+    this.#puts = new PutDigests(certainPuts(spans));
+  }
+
+  add(record: RecordView, bytes: Uint8Array, hashed: HashedPair): void {
+    const { main, sub, keyStart, keyEnd } = record;
+    if (!record.isTombstone && !record.isEmpty && this.#puts.hasSize(hashed) && !this.#puts.has(hashed))
+      this.#suspects.set(latin1(bytes, keyStart, keyEnd), { main, sub });
+    else if (this.#suspects.size > 0) this.#suspects.delete(latin1(bytes, keyStart, keyEnd));
+  }
+
+  /** Returns the `latin1` keys of those values. */
+  async findKeys(rows: BackendView, pacer: Pacer): Promise<string[]> {
+    const altered = new Set<string>();
+    for (const { span } of this.#suspects.size > 0 ? this.#spans : [])
+      for (const { put } of putsIn(span, Infinity)) {
+        if (pacer.isDue()) await pacer.yieldIfDue();
+        const at = this.#suspects.get(latin1(put.key));
+        if (at && isDamagedCopy(put.value, valueOf(rows.get('key', encodeRevision(at.main, at.sub))!)))
+          altered.add(latin1(put.key));
+      }
+    return [...altered];
+  }
 }
 
 function* putsIn(span: EntrySpan, upTo: number): Generator<LoggedPut> {
@@ -290,19 +286,19 @@ function* putsIn(span: EntrySpan, upTo: number): Generator<LoggedPut> {
 }
 
 /** Returns a 52-bit digest of a put. */
-function digestPut(key: Uint8Array, value: Uint8Array): number {
-  return crc32c(value, crc32c(key)) * 2 ** 20 + (crc32c(key, value.length) >>> 12);
+function digestPut({ keyCrc, valueCrc, valueSize }: HashedPair): number {
+  return ((valueCrc ^ keyCrc) >>> 0) * 2 ** 20 + ((keyCrc + valueSize) & (2 ** 20 - 1));
 }
 
 /** Returns the digests that survive damage in the value, and damage in the key. */
-const partialDigests = (key: Uint8Array, value: Uint8Array): number[] => [
-  partialDigest(key, value),
-  partialDigest(value, key),
+const partialDigests = ({ keyCrc, keySize, valueCrc, valueSize }: HashedPair): number[] => [
+  partialDigest(keyCrc, valueSize),
+  partialDigest(valueCrc, keySize),
 ];
 
-/** Returns a digest that survives damage in `other`. It is negative, unlike that of a put. */
-function partialDigest(intact: Uint8Array, other: Uint8Array): number {
-  return -1 - (crc32c(intact) * 2 ** 20 + (other.length % 2 ** 20));
+/** Returns a digest that survives damage in the other part. It is negative, unlike that of a put. */
+function partialDigest(intactCrc: number, otherSize: number): number {
+  return -1 - ((intactCrc >>> 0) * 2 ** 20 + (otherSize % 2 ** 20));
 }
 
 /** Returns whether a value begins like the written one, and then differs for half a sector, or up to the end of its last page. */

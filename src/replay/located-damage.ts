@@ -3,11 +3,18 @@
  * range of its rows. The other pages are then trusted as far as those of an undamaged database.
  */
 import { readAt, type Source } from '../base/fs/source.ts';
-import { compareBytes } from '../base/bytes/order.ts';
+import { compareBytes, compareRuns } from '../base/bytes/order.ts';
 import type { Pacer } from '../base/work/pacer.ts';
 import { walkDatabase, type WalkFollower } from '../check/database.ts';
 import { checkSchema } from '../check/schema.ts';
-import { affectedBy, type ErrorCode, type Finding, ignoreDamage } from '../errors.ts';
+import {
+  affectedBy,
+  CorruptError,
+  type ErrorCode,
+  type Finding,
+  ignoreDamage,
+  throwDamage,
+} from '../errors.ts';
 import type { KeyBounds } from '../format/bolt/check.ts';
 import { BoltFile, type Bucket } from '../format/bolt/file.ts';
 import type { Page } from '../format/bolt/page.ts';
@@ -20,6 +27,8 @@ import { compactRevisionOf } from '../store/mvcc/marks.ts';
 import { EMPTY_STORE_REVISION } from '../store/mvcc/newest-revision.ts';
 import { RecordView } from '../store/mvcc/record.ts';
 import { malformedRecord } from '../store/mvcc/records.ts';
+import type { HistoryCheck } from '../check/history.ts';
+import { isFreelistDamage } from '../format/bolt/freelist.ts';
 
 /** Consecutive damaged pages of bucket `key`. `last` is Infinity if the end of the bucket is lost. */
 export interface Hole extends RevisionRange {
@@ -31,6 +40,7 @@ export interface Hole extends RevisionRange {
 }
 
 export interface LocatedDamage {
+  fileName: string;
   /** Undefined if a page above the buckets is lost, so that the live tree has no rows. */
   intactRows: BackendView | undefined;
   holes: Hole[];
@@ -50,20 +60,58 @@ const UNREADABLE: ReadonlySet<ErrorCode> = new Set([
   'mvcc.value',
 ]);
 
-/** Returns undefined if no damage is visible in the pages, or if some of it cannot be located. */
-export async function locateDamage(source: Source, pacer: Pacer): Promise<LocatedDamage | undefined> {
+/** What one lenient walk shows of a tree. */
+export interface TreeSurvey {
+  /** The first damage, which a strict walk would throw. */
+  damage?: CorruptError | undefined;
+  /** Undefined if no damage is visible in the pages, or if some of it cannot be located. */
+  located?: LocatedDamage | undefined;
+  /** The check of the records. It is set if it has seen exactly those of the tree, or of its `intactRows`. */
+  history?: HistoryCheck | undefined;
+}
+
+/**
+ * Walks a tree once. Throws for an unsupported version, and for a failure that is not damage. `onLeaf` receives the
+ * leaves of bucket `key` up to the first damage.
+ */
+export async function surveyTree(
+  source: Source,
+  pacer: Pacer,
+  onLeaf?: (leaf: Page) => void,
+): Promise<TreeSurvey> {
+  const survey: TreeSurvey = {};
   try {
-    return await locate(source, pacer);
+    survey.located = await locate(source, pacer, survey, (leaf) => survey.damage ?? onLeaf?.(leaf));
   } catch (error) {
-    return ignoreDamage(error);
+    if (error instanceof CorruptError) survey.damage ??= error;
+    else if (survey.damage) ignoreDamage(error);
+    else throw error;
+  }
+  return survey;
+}
+
+/** Returns the error for a finding that is damage. */
+function toDamage(finding: Finding): CorruptError | undefined {
+  try {
+    if (!isFreelistDamage(finding)) throwDamage(finding);
+    return undefined;
+  } catch (error) {
+    if (error instanceof CorruptError) return error;
+    throw error;
   }
 }
 
-async function locate(source: Source, pacer: Pacer): Promise<LocatedDamage | undefined> {
+async function locate(
+  source: Source,
+  pacer: Pacer,
+  survey: TreeSurvey,
+  onLeaf: (leaf: Page) => unknown,
+): Promise<LocatedDamage | undefined> {
   const findings: Finding[] = [];
   const unreadable = new Set<number>();
   const report = (finding: Finding): void => {
     const { severity, code, where } = finding;
+    survey.damage ??= toDamage(finding);
     const isHarmless = severity === 'note' || ['freelist', 'meta'].includes(affectedBy(finding));
     // The walk counts the pages that a cut has taken as lost.
     const isCutOff =
@@ -73,12 +121,14 @@ async function locate(source: Source, pacer: Pacer): Promise<LocatedDamage | und
     if (UNREADABLE.has(code) && where.page !== undefined) unreadable.add(where.page);
   };
   const bolt: BoltFile = new BoltFile(source, { report });
-  const follower = new HoleFinder(unreadable, bolt.live.pageSize);
+  const follower = new HoleFinder(unreadable, bolt.live.pageSize, onLeaf);
   const walk = await walkDatabase(bolt, { pages: report, history: report, schema: report }, pacer, {
     follower,
   });
   if (!walk.incomplete.has('schema')) checkSchema(walk, report);
   const { holes, zeroed } = follower;
+  const hasOnlyLostPages = zeroed.size === 0 && findings.every(({ code }) => code === 'bolt.page.id');
+  if (!survey.damage || hasOnlyLostPages) survey.history = walk.history;
   const pages = new Set([...unreadable, ...zeroed]);
   if (!findings.every(({ where }) => pages.has(where.page!))) return undefined;
   const invalidMetas = [0, 1].filter((id) => bolt.metas.slots[id]!.meta === undefined);
@@ -93,14 +143,20 @@ async function locate(source: Source, pacer: Pacer): Promise<LocatedDamage | und
   }
   const isRootDamaged =
     bolt.isRootLost || pages.has(bolt.live.root) || findings.some(({ where }) => !where.bucket);
-  if (isRootDamaged) return { intactRows: undefined, holes: [], buckets: [] };
+  if (isRootDamaged) return { fileName: source.name, intactRows: undefined, holes: [], buckets: [] };
   if (!bolt.bucket('key') || follower.missingRevision > Math.max(0, compactRevisionOf(walk.marks)))
     return undefined;
   const buckets = [...new Set([...findings.map(({ where }) => where.bucket!), ...walk.lostBuckets])].filter(
     (name) => name !== 'key',
   );
   if (holes.length + buckets.length + invalidMetas.length === 0) return undefined;
-  return { intactRows: new IntactRows(source, holes), holes, buckets, finishedRevision: walk.marks.finished };
+  return {
+    fileName: source.name,
+    intactRows: new IntactRows(source, holes),
+    holes,
+    buckets,
+    finishedRevision: walk.marks.finished,
+  };
 }
 
 /** Collects the holes of bucket `key` during a walk. */
@@ -112,12 +168,15 @@ class HoleFinder implements WalkFollower {
   missingRevision = 0;
   readonly #unreadable: ReadonlySet<number>;
   readonly #pageSize: number;
+  readonly #onLeaf: (leaf: Page) => unknown;
+  readonly #position = new RecordView();
   #before: Uint8Array | undefined;
   /** The first position of the open hole, according to its parent. */
   #start: RecordView | undefined;
 
   /** `unreadable` grows during the walk. */
-  constructor(unreadable: ReadonlySet<number>, pageSize: number) {
+  constructor(unreadable: ReadonlySet<number>, pageSize: number, onLeaf: (leaf: Page) => unknown) {
+    this.#onLeaf = onLeaf;
     this.#unreadable = unreadable;
     this.#pageSize = pageSize;
   }
@@ -131,14 +190,18 @@ class HoleFinder implements WalkFollower {
 
   leaf(bucket: Bucket, leaf: Page, bounds: KeyBounds): void {
     if (bucket.label !== 'key') return;
+    this.#onLeaf(leaf);
     if (hasZeroedOverflow(leaf, this.#pageSize)) this.zeroed.add(leaf.id);
     if (this.zeroed.has(leaf.id) || this.#unreadable.has(leaf.id)) return this.lost(bucket, bounds);
     if (leaf.count === 0) return;
-    const after = keyAt(leaf, 0);
-    const { main, sub } = decodePosition(after);
+    const { main, sub } = decodePosition(leaf.key(0), this.#position);
     if (this.#openHole && this.#start?.main === main) this.#openHole.recordCountMax = sub - this.#start.sub;
-    if (this.#openHole) Object.assign(this.#openHole, { after, last: sub === 0 ? main - 1 : main });
-    else if (main > (this.#before ? decodePosition(this.#before).main : EMPTY_STORE_REVISION) + 1)
+    if (this.#openHole)
+      Object.assign(this.#openHole, { after: keyAt(leaf, 0), last: sub === 0 ? main - 1 : main });
+    else if (
+      main >
+      (this.#before ? decodePosition(this.#before, this.#position).main : EMPTY_STORE_REVISION) + 1
+    )
       this.missingRevision = Math.max(this.missingRevision, main - 1);
     this.#before = keyAt(leaf, leaf.count - 1);
   }
@@ -161,14 +224,25 @@ function hasZeroedOverflow({ bytes, start, usedSize }: Page, pageSize: number): 
 
 function keyAt(leaf: Page, index: number): Uint8Array {
   const start = leaf.keyStart(index);
-  return Uint8Array.from(leaf.bytes.subarray(start, start + leaf.keySize(index)));
+  return leaf.bytes.slice(start, start + leaf.keySize(index));
 }
 
-function decodePosition(key: Uint8Array): RecordView {
-  const record = new RecordView();
+function decodePosition(key: Uint8Array, record = new RecordView()): RecordView {
   const problem = record.decodeRevision(key, 0, key.length);
   if (problem) throw malformedRecord(problem);
   return record;
+}
+
+/** Returns the first damage of a tree within some holes. Two commits share most pages, so the holes of one are the place to look in the other. */
+export function findDamageIn(source: Source, holes: readonly Hole[]): CorruptError | undefined {
+  try {
+    for (const { before, after } of holes)
+      for (const _ of new BoltView(source).scan('key', { from: before, to: after }));
+    return undefined;
+  } catch (error) {
+    if (error instanceof CorruptError) return error;
+    throw error;
+  }
 }
 
 /** Returns whether a revision key lies in the hole. */
@@ -197,7 +271,7 @@ class IntactRows implements BackendView {
       if (before && (!from || compareBytes(from, before) <= 0))
         for (const row of this.#rows.scan(bucket, { ...range, from })) {
           yield row;
-          if (compareBytes(row.key, before) === 0) break;
+          if (compareRuns(row.key, 0, row.key.length, before, 0, before.length) === 0) break;
         }
       if (!after) return;
       if (!from || compareBytes(from, after) < 0) from = after;

@@ -30,11 +30,11 @@ type InputOptions = KeyReadOptions & RevisionOptions & DecryptionOptions;
 /** Opens the state and passes it to `read`. Throws like `readState`, and `usage` for an invalid point. */
 export async function readInput<T>(
   path: string,
-  options: InputOptions,
+  { shown, ...options }: InputOptions & Pick<StateOptions, 'shown'>,
   context: Context,
   read: (state: State) => Promise<T>,
 ): Promise<T> {
-  return await readState(path, toStateOptions(options, context), context, read);
+  return await readState(path, { ...toStateOptions(options, context), shown }, context, read);
 }
 
 export function toStateOptions(options: InputOptions, { notice }: Context): StateOptions {

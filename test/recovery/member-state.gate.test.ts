@@ -168,7 +168,7 @@ test('reads an earlier revision of a member that has lost a later page', async (
     assert.deepEqual([exitCode, stdout], [3, `a\n${value}\n`], stderr);
   }
   const { stdout, stderr } = await runCommand(['kv', 'history', dataDir, 'a']);
-  assert.match(stdout, /old[^]*new/);
+  assert.match(stdout, /version 1[^]*version 2/);
   assert.equal(stderr.match(/zeroed or overwritten/g)?.length, 1);
 });
 

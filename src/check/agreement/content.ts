@@ -70,7 +70,7 @@ export async function readAlignmentInput(subject: Subject): Promise<AlignmentInp
   const after = wal.lastForcedIndex;
   const revisions = new RevisionReader(rows);
   const revision = findNewestRevision(rows, floor);
-  // Finding the lease takes a pass over the database, which only a WAL with a revocation needs.
+  // Finding the lease can take a pass over the database, which only a WAL with a revocation needs.
   const [newest] = revision > floor && wal.cluster.lastAccessEntry > 0 ? revisions.changesAt(revision) : [];
   const deletedKey = newest?.isTombstone ? Uint8Array.from(keyOfChange(newest)) : undefined;
   return {
@@ -92,8 +92,10 @@ export async function readAlignmentInput(subject: Subject): Promise<AlignmentInp
 async function leaseBefore(
   revision: number,
   key: Uint8Array,
-  { rows, pacer }: Subject,
+  { rows, history, pacer }: Subject,
 ): Promise<bigint | undefined> {
+  const newest = history?.isLastPutKnown === false ? undefined : history?.findNewest(key, 0, key.length);
+  if (newest?.isTombstone && newest.main === revision && newest.sub === 0) return newest.lease;
   let lease: bigint | undefined;
   await eachRecord(rows, { pacer }, (record, { value }) => {
     const { main, keyStart, keyEnd, isEmpty } = record;

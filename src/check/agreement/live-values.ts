@@ -20,18 +20,19 @@
 import { fromLatin1, latin1, showBytes } from '../../base/bytes/order.ts';
 import type { InternalRaftRequest, PutRequest, RequestOp } from '../../format/proto/rpcpb.ts';
 import { leaseKey } from '../../store/apply/leases.ts';
-import type { ScanRange } from '../../store/backend/backend.ts';
+import { readChanged, type ScanRange } from '../../store/backend/backend.ts';
 import { KeyTable, RECORD_START } from '../../store/mvcc/key-table.ts';
 import { EMPTY_STORE_REVISION } from '../../store/mvcc/newest-revision.ts';
 import { encodeRevision, RecordView } from '../../store/mvcc/record.ts';
 import { eachRecord } from '../../store/mvcc/records.ts';
 import { scanOf } from '../../store/mvcc/store.ts';
+import type { Finding } from '../../errors.ts';
 import type { AlignmentInput } from './alignment.ts';
 import { listCertainOps, type LaterState, recordBefore } from './certain-ops.ts';
 import { findLastGrants, MissingKeys } from './missing-keys.ts';
 import type { WriteAccess } from './restrictions.ts';
 import { toStoredChange, keyOfChange, type StoredChange } from './revisions.ts';
-import type { Subject } from './subject.ts';
+import type { ShownRecords, Subject } from './subject.ts';
 import {
   damageBetween,
   differingPart,
@@ -105,6 +106,28 @@ export async function compareLiveValues(
   comparedAbove: number,
 ): Promise<number[]> {
   if (comparedAbove <= EMPTY_STORE_REVISION) return [];
+  const { wal, shown } = subject;
+  if (typeof shown !== 'object') return await compareKeys(subject, input, comparedAbove);
+  const uncovered = await compareKeys(subject, input, comparedAbove);
+  // Each entry adds at most one revision. Above that bound, only the other keys can show that the WAL has the write.
+  const revisionBeforeWal = input.revision - (input.consistentIndex - wal.firstIndex + 1);
+  if (uncovered.every((revision) => revision <= revisionBeforeWal)) return uncovered;
+  const findings: Finding[] = [];
+  await compareKeys(
+    { ...subject, shown: undefined, sink: (finding) => findings.push(finding) },
+    input,
+    comparedAbove,
+  );
+  for (const finding of findings)
+    if (isInRange(fromLatin1(finding.where.key!), shown.range)) subject.sink(finding);
+  return uncovered;
+}
+
+async function compareKeys(
+  subject: Subject,
+  input: AlignmentInput,
+  comparedAbove: number,
+): Promise<number[]> {
   const { wal, pacer } = subject;
   const values = new LiveValues(subject, input);
   await values.load(comparedAbove);
@@ -127,6 +150,7 @@ interface PutOutcome {
 class LiveValues {
   readonly #subject: Subject;
   readonly #input: AlignmentInput;
+  readonly #shown: ShownRecords | undefined;
   readonly #keys = new KeyTable(RECORD_WORDS);
   readonly #record = new RecordView();
   readonly #missing: MissingKeys;
@@ -148,6 +172,7 @@ class LiveValues {
   constructor(subject: Subject, input: AlignmentInput) {
     this.#subject = subject;
     this.#input = input;
+    this.#shown = typeof subject.shown === 'object' ? subject.shown : undefined;
     this.#missing = new MissingKeys(subject);
     this.#revisionMin = input.floor;
     this.#coveredAbove = input.isComplete ? 0 : Infinity;
@@ -156,7 +181,7 @@ class LiveValues {
   /** Finds the live keys whose revision is at most `revisionMax`. */
   async load(revisionMax: number): Promise<void> {
     const { rows, history, pacer } = this.#subject;
-    const keys = this.#keys;
+    const [keys, shown] = [this.#keys, this.#shown];
     const isPending = ({ main, isTombstone }: RecordView): boolean => main <= revisionMax && !isTombstone;
     const store = (record: RecordView): void => {
       keys.words[keys.at + FLAGS] = isPending(record) ? PENDING : 0;
@@ -166,14 +191,15 @@ class LiveValues {
       this.#set(ORPHANED);
       this.#missingLeases.set(record.lease, 0);
     };
-    if (history)
+    if (history && !shown)
       return history.forEachKey((key, newest) => {
         this.#missing.addSame(key);
         if (!isPending(newest)) return;
         keys.findSame(key);
         store(newest);
       });
-    await eachRecord(rows, { pacer }, (record, { value }) => {
+    const records = shown ? { scan: () => readChanged(rows, 'key', shown.rowKeys) } : rows;
+    await eachRecord(records, { pacer }, (record, { value }) => {
       const { keyStart, keyEnd, isEmpty } = record;
       if (isEmpty) return;
       this.#missing.add(value, keyStart, keyEnd);
@@ -184,6 +210,8 @@ class LiveValues {
   /** Compares the puts of an entry. Pass the entries from the newest to the oldest. */
   compare(request: InternalRaftRequest | undefined, index: number): void {
     const op = toWriteOp(request);
+    if (op && this.#shown && !request!.leaseRevoke && !mayWriteIn(op, this.#shown.range))
+      return void this.#revisionMin--;
     const later = this.#laterState(index);
     const certain = op && !request!.leaseRevoke ? listCertainOps(op, later) : [];
     const access = (): WriteAccess => this.#input.judgeAccess(request!, index);
@@ -375,6 +403,7 @@ class LiveValues {
     });
     const { file, sink } = this.#subject;
     for (const [key, index] of this.#missing.missing()) {
+      if (this.#shown && !isInRange(fromLatin1(key), this.#shown.range)) continue;
       const message = `key ${showBytes(fromLatin1(key))} is missing, although no entry after ${index} deletes it`;
       sink({ code: 'agreement.state', severity: 'lossy', where: { file, key }, message });
     }
@@ -409,6 +438,14 @@ class LiveValues {
     this.#record.decodeValue(bytes, 0, bytes.length);
     return toStoredChange(this.#record, bytes);
   }
+}
+
+/** Returns whether an operation names a key of the range, or deletes any range. */
+function mayWriteIn(op: RequestOp, range: ScanRange): boolean {
+  return flatten(op).some(({ requestPut: put, requestDeleteRange: deletion }) => {
+    const key = (put ?? deletion)?.key;
+    return Boolean(deletion?.rangeEnd.length) || (key !== undefined && isInRange(key, range));
+  });
 }
 
 /** Returns whether `put` writes a distinctive value, and compares its key with a mod revision below `revision`. */

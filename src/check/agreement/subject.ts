@@ -2,23 +2,35 @@
 import type { Pacer } from '../../base/work/pacer.ts';
 import type { FindingSink } from '../../errors.ts';
 import type { EffectiveWal } from '../../datadir/effective-wal.ts';
-import type { BackendView } from '../../store/backend/backend.ts';
+import type { BackendView, ScanRange } from '../../store/backend/backend.ts';
 import type { SchemaState } from '../../store/schema/state.ts';
-import type { HistoryCheck } from '../history.ts';
+import type { NewestByKey } from '../history.ts';
 
 /** A database and the WAL of the same directory. */
 export interface Subject {
   /** Path of the database, used as the location of findings. */
   file: string;
   rows: BackendView;
-  /** The finished check of `rows`, which saves a pass over them. */
-  history?: HistoryCheck | undefined;
+  /** The newest records of `rows`, which save a pass over them. */
+  history?: NewestByKey | undefined;
+  /** Limits the comparison to what a reader shows. */
+  shown?: ShownRecords | typeof NO_KEYS | undefined;
   schema: SchemaState;
   wal: EffectiveWal;
   sink: FindingSink;
   /** Receives the writes that are missing, but may have failed. They are not damage. */
   onAbsentWrite?: ((write: AbsentWrite) => void) | undefined;
   pacer: Pacer;
+}
+
+/** Stands for a reader of the small buckets. */
+export const NO_KEYS = 'no keys';
+
+/** The keys that a reader shows, with all their records. */
+export interface ShownRecords {
+  range: ScanRange;
+  /** The `latin1` revision keys of the records. */
+  rowKeys: readonly string[];
 }
 
 /** An applied entry whose write the database does not show. */

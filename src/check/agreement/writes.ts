@@ -291,7 +291,9 @@ export function revisionBefore(put: PutRequest, op: RequestOp): number | undefin
 }
 
 export function isInRange(key: Uint8Array, { from, to }: ScanRange): boolean {
-  return compareBytes(from!, key) <= 0 && (to === undefined || compareBytes(key, to) < 0);
+  return (
+    (from === undefined || compareBytes(from, key) <= 0) && (to === undefined || compareBytes(key, to) < 0)
+  );
 }
 
 /** Returns whether an operation changes no key unless it applies `put`. */

@@ -24,7 +24,6 @@ import { runningMember } from '../../datadir/assert-stopped.ts';
 import { findUnsupportedVersion } from '../../datadir/data-version.ts';
 import { memberAround } from '../../datadir/locate.ts';
 import { describePeers } from '../../datadir/membership.ts';
-import { readFinalCluster } from '../../datadir/reader.ts';
 import { schemaOfView } from '../../datadir/schema-reader.ts';
 import { describeV2Keys } from '../../datadir/v2-data.ts';
 import { auditResult } from '../../recovery/audit/audit.ts';
@@ -55,6 +54,9 @@ import type { RunOptions, Warned } from '../../ui/options.ts';
 import { checkedSource } from '../../output/rewrite/checked-copy.ts';
 import { step } from '../../base/text/step.ts';
 import { type MemberPlan, planMember } from '../../recovery/member-state.ts';
+import { replayFinalCluster } from '../../datadir/reader.ts';
+import { buildMemberState } from '../../datadir/member-state.ts';
+import { readUsableSnaps } from '../../datadir/snap-reader.ts';
 import { type ChangeOptions, readChanges } from './change-options.ts';
 import { type EditChanges, makeChanges } from './changes.ts';
 
@@ -174,22 +176,35 @@ export async function editDatabase(
 
   const sizeBeforeBytes = original.source.size;
   const source = viewSource(original.rows, sizeBeforeBytes);
-  const sizeBytes = (await rewrite(source, undefined, BOLT_DRY_RUN, pacer)).sizeBytes + TRAILER_SIZE;
-  const leaves = new GatheredLeaves(original.rows, { name: 'the edited database', buckets: BUCKETS });
-  const { hash } = await hashKv(leaves, { revision: 0, pacer });
-  original.assertUnchanged();
-  const next: ShellText[] = [];
-  if (file && !dryRun) {
-    await file.write(async (staged) => {
-      await writeBackup({ open: () => source, inputBytes: sizeBytes }, staged, context);
-      original.assertUnchanged();
-    });
-    next.push(
-      restoreCommand(detectOutputForm(output!) === 'stdout' ? 'FILE' : output!, isMember ? [path] : []),
-    );
-  }
+  const isWritten = file !== undefined && !dryRun;
+  const { sizeBytes, hash } = isWritten
+    ? await file.write(async (staged) => {
+        const written = await writeBackup(
+          { open: () => source, inputBytes: sizeBeforeBytes },
+          staged,
+          context,
+        );
+        using result = openDatabase(staged.temporary);
+        const hashed = await hashKv(result.bolt, { revision: 0, pacer });
+        original.assertUnchanged();
+        return { sizeBytes: written.sizeBytes, hash: hashed.hash };
+      })
+    : await measure(original, pacer);
+  const next = isWritten
+    ? [restoreCommand(detectOutputForm(output!) === 'stdout' ? 'FILE' : output!, isMember ? [path] : [])]
+    : [];
   const tookMs = Math.round(performance.now() - began);
   return { path, output, dryRun, ...changed, sizeBeforeBytes, sizeBytes, hashKv: hash, next, tookMs };
+}
+
+/** Returns the size and the hash that the result would have. */
+async function measure(original: Original, pacer: Pacer): Promise<{ sizeBytes: number; hash: number }> {
+  const { rows, source } = original;
+  const { sizeBytes } = await rewrite(viewSource(rows, source.size), undefined, BOLT_DRY_RUN, pacer);
+  const leaves = new GatheredLeaves(rows, { name: 'the edited database', buckets: BUCKETS });
+  const { hash } = await hashKv(leaves, { revision: 0, pacer });
+  original.assertUnchanged();
+  return { sizeBytes: sizeBytes + TRAILER_SIZE, hash };
 }
 
 /** Returns the output, which a dry run may lack. Creates nothing, and throws if it is unusable. */
@@ -252,13 +267,13 @@ async function openMember(input: OpenedInput, { acceptLoss }: FileOptions, pacer
     const rows = new Overlay(plan.rows);
     const schema = schemaOfView(new BoltView(database.source), database.path);
     const unproven = describeLosses({ ...audit, affected: groupByUncertainty(audit.keys) });
-    const members = (await readFinalCluster(schema, input.files, pacer))?.members ?? schema.members;
+    const snapDir = join(input.files.memberDir!, SNAP_DIRECTORY);
+    const members =
+      replayFinalCluster(buildMemberState(schema, wal, readUsableSnaps(snapDir, input.context.log)))
+        ?.members ?? schema.members;
     const former = schema.members.filter(({ id }) => members.every((other) => other.id !== id));
     for (const { id } of former) rows.delete('members', Buffer.from(formatId(id)));
-    const v2 = describeV2Keys(
-      { name: input.name, snapDir: join(input.files.memberDir!, SNAP_DIRECTORY), wal },
-      input.context.log,
-    );
+    const v2 = describeV2Keys({ name: input.name, snapDir, wal }, input.context.log);
     const isRemoved = members.every(({ id }) => id !== wal.reader.metadata?.nodeId);
     const removal = `${input.name} is not a member of its cluster, so it lacks the later writes`;
     const version = findUnsupportedVersion(schema, wal);

@@ -43,7 +43,7 @@ export async function kvEvents(
   if (from && to && from > to)
     throw new UsageError('usage', `${flagText('from-rev')} ${from} lies behind ${flagText('to-rev')} ${to}`);
   const range = key === undefined ? {} : scanOf(selectRange(key, options));
-  await readInput(path, options, context, async (state) => {
+  await readInput(path, { ...options, shown: range }, context, async (state) => {
     const { rows, revision: current, compactRevision, report } = state;
     assertHeldRevision(from ?? 0, { current, compactRevision, flag: '--from-rev' });
     assertHeldRevision(to ?? 0, { current, compactRevision, flag: '--to-rev' });

@@ -57,11 +57,11 @@ export async function kvGet(
   context: Context,
 ): Promise<RangeSummary> {
   const request = buildRequest(key, options);
-  return await readInput(path, options, context, async (state) => {
+  const range = scanOf(request);
+  return await readInput(path, { ...options, shown: range }, context, async (state) => {
     const pacer = new Pacer({ signal: context.signal });
     const { disk } = context;
     const header = readHeader(state);
-    const range = scanOf(request);
     using directory = await KeyDirectory.read(state.rows, { disk, pacer, report: state.report, range });
     const plan = planOf(request);
     const order = request.countOnly ? undefined : chooseOrder(plan, state);

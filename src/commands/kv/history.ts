@@ -76,14 +76,15 @@ export async function kvHistory(
   context: Context,
 ): Promise<HistorySummary> {
   const { fromRev = 0, toRev, onItem } = options;
-  const isWanted = keyFilter(scanOf(selectRange(key, options)));
+  const shown = scanOf(selectRange(key, options));
+  const isWanted = keyFilter(shown);
   const diffValues = options.diff
     ? (await import('../../inspect/value-diff/values.ts')).diffValues
     : undefined;
   // Value diffs need the previous version, which may be older than `fromRev`.
   const from = encodeRevision(diffValues ? 0 : fromRev, 0);
   const to = toRev === undefined ? undefined : encodeRevision(toRev + 1, 0);
-  return await readInput(path, options, context, async (state) => {
+  return await readInput(path, { ...options, shown }, context, async (state) => {
     const previous = diffValues && new PreviousRecords(state);
     const compacted = finishedCompaction(state);
     const pacer = new Pacer({ signal: context.signal, progress: context.progress?.('reading') });

@@ -41,10 +41,10 @@ export async function kvLs(
   const { depth = 1, onItem } = options;
   const prefix = Buffer.from(options.prefix ?? '');
   const levelMax = depth || Infinity;
-  await readInput(path, options, context, async ({ rows, report }) => {
+  const end = prefixEnd(prefix);
+  const range = { from: prefix, to: end.length === 0 ? undefined : end };
+  await readInput(path, { ...options, shown: range }, context, async ({ rows, report }) => {
     const pacer = new Pacer({ signal });
-    const end = prefixEnd(prefix);
-    const range = { from: prefix, to: end.length === 0 ? undefined : end };
     using directory = await KeyDirectory.read(rows, { disk, pacer, range, report });
     const totals = new Totals();
     const counted = new PathWalk(prefix.length, levelMax);

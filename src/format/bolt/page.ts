@@ -183,12 +183,11 @@ export class Page {
     return this.offset + index - this.start;
   }
 
-  /** Returns a copy that does not share the reader's buffer. Overwrites and reuses `copy` if it is given. */
-  detach(copy = new Page()): Page {
-    const size = Math.ceil(this.size / 8) * 8;
-    const isRoomy = copy.bytes.length >= size;
-    const bytes = isRoomy ? copy.bytes : new Uint8Array(size);
-    const words = isRoomy ? copy.words : new Uint32Array(bytes.buffer);
+  /** Returns a copy that does not share the reader's buffer. */
+  detach(): Page {
+    const copy = new Page();
+    const bytes = new Uint8Array(Math.ceil(this.size / 8) * 8);
+    const words = new Uint32Array(bytes.buffer);
     bytes.set(this.bytes.subarray(this.start, this.start + this.size));
     copy.place(bytes, words, 0, this.size);
     copy.id = this.id;

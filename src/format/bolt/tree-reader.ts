@@ -7,8 +7,8 @@ import type { PageChecker } from './check.ts';
 import type { Bucket } from './file.ts';
 import { TREE_DEPTH_MAX } from './layout.ts';
 import { CACHE_SIZE, PageCache } from './page-cache.ts';
-import type { PageFile } from './page-file.ts';
-import { Page } from './page.ts';
+import { PageFile } from './page-file.ts';
+import type { Page } from './page.ts';
 import { ValueSlab } from './slab.ts';
 import { LeafWalk } from './walk.ts';
 
@@ -64,15 +64,15 @@ export class TreeReader {
   }
 
   /** Like `rows`, but each row is valid only until the next. This avoids the allocations that dominate long scans. */
-  *passingRows(bucket: Bucket, from?: Uint8Array, to?: Uint8Array): Generator<TreeRow, void> {
-    yield* rowsOf(this.#leaves(bucket, from, new Page()), from, to);
+  passingRows(bucket: Bucket, from?: Uint8Array, to?: Uint8Array): Generator<TreeRow, void> {
+    return rowsOf(this.#leaves(bucket, from, { isPassing: true }), from, to);
   }
 
   /**
-   * Yields leaves, starting with the one that covers `from`. If `kept` is given, a long scan reuses it for every leaf
-   * instead of allocating a new page.
+   * Yields leaves, starting with the one that covers `from`. With `isPassing`, a long scan does not copy its
+   * leaves out of the read buffer, so it has a buffer of its own.
    */
-  *#leaves(bucket: Bucket, from: Uint8Array | undefined, kept?: Page): Generator<Page, void> {
+  *#leaves(bucket: Bucket, from: Uint8Array | undefined, { isPassing = false } = {}): Generator<Page, void> {
     let place = this.#leafOf(bucket, from ?? FIRST_KEY);
     yield place.leaf;
     for (let count = 1; count < CACHED_LEAVES && place.next; count++) {
@@ -80,9 +80,11 @@ export class TreeReader {
       yield place.leaf;
     }
     if (!place.next) return;
-    const walk = new LeafWalk(this.#pages, bucket.root, this.#checker, { from: place.next });
+    const { source, pageSize, highWaterMark } = this.#pages;
+    const pages = isPassing ? new PageFile(source, pageSize, highWaterMark) : this.#pages;
+    const walk = new LeafWalk(pages, bucket.root, this.#checker, { from: place.next });
     for (let leaf = this.#nextOf(walk, bucket); leaf; leaf = this.#nextOf(walk, bucket))
-      yield leaf.detach(kept);
+      yield isPassing ? leaf : leaf.detach();
   }
 
   #nextOf(walk: LeafWalk, { label }: Bucket): Page | undefined {

@@ -15,9 +15,10 @@ import {
   type AuditCase,
   type CheckedSource,
   isIntact,
-  nameWrittenKeys,
-  type LossOrLimit,
   type LossesAndLimits,
+  type LossOrLimit,
+  nameKeys,
+  nameWrittenKeys,
   type ProvenSource,
   type Rivalry,
 } from './case.ts';
@@ -27,14 +28,15 @@ import { auditEarlierSpans } from './earlier-spans.ts';
 import { auditEnd, type WalEnds } from './end.ts';
 import { auditEarlyLeases, auditGoal, auditRollback, isRolledBack, type SearchedHistory } from './goal.ts';
 import { auditBounds, holeRevisions } from './holes.ts';
-import { locateDamage, type LocatedDamage } from '../../replay/located-damage.ts';
+import { type LocatedDamage } from '../../replay/located-damage.ts';
 import { auditRestarts } from './restarts.ts';
 import { auditRestores } from './restores.ts';
 import { auditSecondSource } from './second-source.ts';
 import { type Proof, proveSource, stateBeforeTail } from './source.ts';
 import { auditV2Keys } from './v2-keys.ts';
-import { auditAlarms, auditLeaseTtls, auditValues, auditZeroedValues, nameAlteredValues } from './values.ts';
+import { auditAlarms, auditLeaseTtls, auditValues, auditZeroedValues } from './values.ts';
 import { type ScannedDatabase, Scans } from './scans.ts';
+import { type ResultScan, scanResult } from './result-scan.ts';
 
 /**
  * - `CONSISTENT`: the cluster had this state, and no input suggests a later one. With `--until`: the state at that point.
@@ -83,11 +85,11 @@ async function auditAlone(claim: RecoveryClaim, input: OpenedInput, facts: Input
   const { pacer } = facts;
   const record = new AuditRecord();
   const path = input.damage.some(countsAsDamage) ? undefined : claim.salvagedFrom;
-  const located = path === undefined ? undefined : await locateDamage(facts.database(path).source, pacer);
-  await record.take(auditZeroedValues(claim.rows, [], pacer));
-  const uncoveredCount = await record.take(
-    auditSalvage(located, { claim, result: placeState(claim.rows, 'the result'), pacer }),
-  );
+  const located = path === undefined ? undefined : await facts.database(path).live.locate();
+  const audit = { claim, result: placeState(claim.rows, 'the result'), pacer };
+  const scanned = await scanResult({ ...audit, wals: [], ownWals: new Set(), located });
+  await record.take(auditZeroedValues(claim.rows, [], scanned));
+  const uncoveredCount = await record.take(auditSalvage(located, audit, scanned));
   const { losses, keys } = record;
   return { verdict: 'PARTIAL', losses, keys, limits: [], uncoveredCount, damaged: [], isExact: false };
 }
@@ -120,9 +122,10 @@ async function auditFilled(claim: RecoveryClaim, setting: Setting): Promise<Clai
 async function* auditSalvage(
   located: LocatedDamage | undefined,
   audit: Parameters<typeof auditBounds>[1],
+  { marks }: ResultScan,
 ): LossesAndLimits<number | undefined> {
   const { intactRows } = located ?? {};
-  if (intactRows) return yield* auditBounds({ ...located!, intactRows }, audit);
+  if (intactRows) return yield* auditBounds({ ...located!, intactRows }, audit, marks!);
   yield { loss: NO_SOURCE };
   return undefined;
 }
@@ -200,15 +203,19 @@ async function auditProof(record: AuditRecord, proof: Proof): Promise<ClaimAudit
   const salvaged = claim.source ? undefined : scans.databases.find(({ name }) => name === claim.salvagedFrom);
   const located = await salvaged?.locate();
   const audit = { ...proof.audit, isBounded: located?.intactRows !== undefined };
-  await record.take(auditZeroedValues(result.rows, scans.wals, pacer));
+  const scanned = await scanResult({ ...audit, wals: scans.wals, source, located });
+  await record.take(auditZeroedValues(result.rows, scans.wals, scanned));
   const isExact = source !== undefined && record.limits.length === 0 && !isRolledBack(source, audit);
   const confirmedRevision = await record.take(auditDatabases(audit, source));
   const { committedIndex } = record;
   const hasTail = source !== undefined && committedIndex !== undefined;
   const committed = hasTail ? await stateBeforeTail(source, committedIndex, audit) : result;
   if (hasTail && record.losses.length === 0) await record.take(auditBeforeTail(audit, source, committed));
-  let uncoveredCount = source && (await auditSource(record, audit, { ...source, confirmedRevision }));
-  const walEnds = await record.take(auditEnd({ ...audit, isProven: source !== undefined, committed }));
+  let uncoveredCount =
+    source && (await auditSource(record, audit, { ...source, confirmedRevision }, scanned));
+  const walEnds = await record.take(
+    auditEnd({ ...audit, isProven: source !== undefined, committed, anchors: scanned.anchors }),
+  );
   await record.take(auditV2Keys(audit));
   if (source) {
     const whole = { ...claim, ...claim.searched, until: undefined, keepsHistory: true };
@@ -216,8 +223,8 @@ async function auditProof(record: AuditRecord, proof: Proof): Promise<ClaimAudit
     await record.take(auditRollback(audit, source));
     await record.take(auditEarlyLeases(audit, source));
   }
-  if (!claim.source) uncoveredCount = await record.take(auditSalvage(located, audit));
-  await nameAffectedKeys(record, audit, source);
+  if (!claim.source) uncoveredCount = await record.take(auditSalvage(located, audit, scanned));
+  await nameAffectedKeys(record, audit, source, scanned);
   const { losses, keys, limits, doubt, guessedIndex, refuted } = record;
   const isProven = source !== undefined && losses.length === 0 && keys.length === 0;
   const verdict = isProven ? 'CONSISTENT' : 'PARTIAL';
@@ -246,7 +253,12 @@ async function auditProof(record: AuditRecord, proof: Proof): Promise<ClaimAudit
 }
 
 /** Looks for signs that the source is wrong. Returns the number of its live values that nothing confirms. */
-async function auditSource(record: AuditRecord, audit: AuditCase, proven: CheckedSource): Promise<number> {
+async function auditSource(
+  record: AuditRecord,
+  audit: AuditCase,
+  proven: CheckedSource,
+  scanned: ResultScan,
+): Promise<number> {
   let source = proven;
   await record.take(auditRestarts(audit, source));
   await record.take(auditRestores(audit, source));
@@ -257,7 +269,7 @@ async function auditSource(record: AuditRecord, audit: AuditCase, proven: Checke
     const target = isRolledBack(source, audit) ? { ...audit, result: source } : audit;
     source = { ...source, ...(await record.take(auditSecondSource(target, source))) };
   }
-  const uncoveredCount = await record.take(auditValues(audit, source));
+  const uncoveredCount = await record.take(auditValues(audit, source, scanned));
   await record.take(auditAbsentWrites(audit, source));
   await record.take(auditDroppedPuts(audit, source));
   record.doubt ??= source.scan?.origin?.doubt;
@@ -271,6 +283,7 @@ async function nameAffectedKeys(
   record: AuditRecord,
   audit: AuditCase,
   source: ProvenSource | undefined,
+  { copies }: ResultScan,
 ): Promise<void> {
   const { losses, committedIndex, rivals } = record;
   if (losses.length === 0) return;
@@ -278,5 +291,5 @@ async function nameAffectedKeys(
   if (committedIndex !== undefined)
     record.add(nameWrittenKeys(audit.scans.wals, { after: committedIndex, upTo: Infinity }, 'uncommitted'));
   await record.take(nameDisputedKeys(audit, source, rivals));
-  if (!source) await record.take(nameAlteredValues(audit));
+  if (copies) record.add(nameKeys(await copies.findKeys(audit.result.rows, audit.pacer), 'conflict'));
 }

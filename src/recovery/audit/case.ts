@@ -8,9 +8,8 @@ import { affectedBy, type Finding } from '../../errors.ts';
 import { certainEntries, type EntryRange, isCertainSpan } from '../../datadir/effective-wal.ts';
 import { type PlacedState, placeState } from '../../replay/comparison.ts';
 import { type AffectedKey, distinct, type Loss, namedKeys, type Uncertainty } from '../../replay/losses.ts';
-import { BoltView } from '../../store/backend/bolt-view.ts';
 import type { RecoveryClaim } from '../claim.ts';
-import { compareWithWal, type TreeFacts, type WalComparison } from '../facts.ts';
+import { compareWithWal, type FilledTree, type TreeFacts, type WalComparison } from '../facts.ts';
 import type { LocatedDamage } from '../../replay/located-damage.ts';
 import type { ScannedDatabase, ScannedWal, Scans } from './scans.ts';
 
@@ -109,18 +108,18 @@ export function databasesBeside({ member }: ScannedWal, { scans }: AuditCase): S
 
 export const isIntact = ({ damage }: ScannedDatabase): boolean => damage === undefined;
 
-/** A state, and the facts about it if it is the tree of a file. */
-export type StoredState = PlacedState & { tree?: TreeFacts | undefined };
+/** A state, and the facts about it if it is the tree of a file, or that tree with its holes filled. */
+export type StoredState = PlacedState & { tree?: TreeFacts | undefined; filled?: FilledTree | undefined };
 
 /** Reads the position of a file's tree. */
 export const placeTree = (tree: TreeFacts): StoredState => ({
-  ...placeState(new BoltView(tree.source), tree.source.name),
+  ...placeState(tree.view(), tree.source.name),
   tree,
 });
 
 /** Compares a state with a WAL. Returns undefined unless that WAL holds its last entry. */
 export async function compareState(
-  { rows, schema, index, term, tree }: StoredState,
+  { rows, schema, index, term, tree, filled }: StoredState,
   { wal, name }: ScannedWal,
   pacer: Pacer,
 ): Promise<(WalComparison & { contradiction: Finding | undefined }) | undefined> {
@@ -128,8 +127,12 @@ export async function compareState(
   const walTerm = part.termAt(index);
   if (walTerm === undefined || !isCertainSpan(part.spans().at(-1)!)) return undefined;
   if (walTerm !== (term ?? walTerm) && index > wal.lastForcedIndex) return undefined;
-  const comparison = await (tree?.compareWith(wal, schema.term) ??
-    compareWithWal({ file: name, rows, schema, wal, pacer }));
+  const shared = filled
+    ? filled.wal === wal
+      ? filled.compare()
+      : undefined
+    : tree?.compareWith(wal, schema.term);
+  const comparison = await (shared ?? compareWithWal({ file: name, rows, schema, wal, pacer }));
   return {
     ...comparison,
     contradiction: comparison.findings.find((finding) => affectedBy(finding) === 'base'),

@@ -36,12 +36,14 @@ import {
 import { isMajority } from './source.ts';
 import { isOfOtherHistory, markForeign, placeWal } from './wals.ts';
 import { type ScannedDatabase, isUndamaged, type ScannedMember, type ScannedWal } from './scans.ts';
+import type { ResultScan } from './result-scan.ts';
 
 interface EndCase extends AuditCase {
   /** Whether the result has a proven source. */
   isProven: boolean;
   /** The result without its uncommitted entries. The voters are counted there. */
   committed: PlacedState;
+  anchors: ResultScan['anchors'];
 }
 
 /** The facts about the ends of the WALs. */
@@ -189,7 +191,7 @@ function* auditRenamedSegments({ wals, scans, result }: Ends): Iterable<LossOrLi
 async function* auditPlaces(ends: Ends): LossesAndLimits {
   const { wals, scans, isProven } = ends;
   for (const scan of wals) {
-    const place = await placeWal(scan, ends, isProven);
+    const place = await placeWal(scan, ends, { isProven, anchors: ends.anchors.get(scan) ?? [] });
     const reason = `nothing shows that ${scan.name} is older`;
     // `databases.ts` states this limit for a member with an undamaged database.
     if (place === 'unrefuted' && !databasesBeside(scan, ends).some(isIntact))

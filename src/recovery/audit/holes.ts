@@ -1,81 +1,28 @@
 /**
- * Fills the holes of a damaged database from its WAL, or else bounds the loss of a result by them.
- *
- * A hole above the compaction is filled if the WAL, replayed from the complete state before it, reaches the intact
- * records behind it. Below the compaction, the earlier versions of a key are gone, so a hole stays a loss. The result
- * must then follow the intact pages, and each key for which it does not is named.
+ * Bounds the loss of a result by the holes of a damaged database. The result must follow the intact pages, and each key
+ * for which it does not is named.
  *
  * A finished compaction leaves at most one record of a key, and no tombstone. So a hole below it can only make keys
  * missing, unless the result has filled it from elsewhere. A hole in an unfinished compaction can have held a
  * tombstone. The records of a transaction have consecutive sub revisions, so a hole inside one has a known number of
  * records.
  */
-import { compareBytes, latin1 } from '../../base/bytes/order.ts';
-import type { Pacer } from '../../base/work/pacer.ts';
-import { certainEntries, type WalEntry } from '../../datadir/effective-wal.ts';
-import { placeState } from '../../replay/comparison.ts';
+import { compareBytes, compareRuns, latin1 } from '../../base/bytes/order.ts';
 import { lossesIn } from '../../replay/losses.ts';
-import { appendRange, type RevisionRange, subtractRanges } from '../../replay/ranges.ts';
-import { canFollow, findAnchors, walFloor } from '../../replay/rebuild/anchors.ts';
-import { rebuildRecords } from '../../replay/rebuild/records.ts';
+import { type RevisionRange } from '../../replay/ranges.ts';
 import type { BackendView, Pair } from '../../store/backend/backend.ts';
-import { Overlay } from '../../store/backend/overlay.ts';
 import { KeyTable, RECORD_START } from '../../store/mvcc/key-table.ts';
 import { encodeRevision, RecordView } from '../../store/mvcc/record.ts';
-import { eachRecord } from '../../store/mvcc/records.ts';
+import { eachRecord, malformedRecord } from '../../store/mvcc/records.ts';
 import { type AuditCase, reportLoss, nameKeys, type LossesAndLimits } from './case.ts';
 import { type Hole, isInHole, type LocatedDamage } from '../../replay/located-damage.ts';
-import type { ScannedDatabase } from './scans.ts';
 
+const ROWS_PER_PACER_CHECK = 256;
 /** Layout of a key's record: 32-bit words. */
 const STATE = RECORD_START;
 const IS_DISPUTED = RECORD_START + 1;
 /** The states of a key in the result: absent, or live with a record from an intact page or from elsewhere. */
 const [ABSENT, INTACT, SUPPLIED] = [0, 1, 2];
-
-/**
- * Returns the rows of the database with every lost record. Returns undefined unless its own WAL supplies each of them, by a
- * replay that starts from a complete state and agrees with the intact records.
- */
-export async function fillHoles(
-  { member, schema }: ScannedDatabase,
-  { intactRows, holes, buckets }: LocatedDamage,
-  pacer: Pacer,
-): Promise<BackendView | undefined> {
-  const wal = member?.wal?.wal;
-  const index = schema?.consistentIndex;
-  if (!wal || !intactRows || index === undefined || buckets.length > 0) return undefined;
-  const { revision, compactRevision } = placeState(intactRows, member.name);
-  const isOpen = holes.at(-1)?.last === Infinity;
-  const end = { index, revision };
-  const floor = isOpen ? 0 : walFloor(end, wal.spans()[0]?.firstIndex ?? 0);
-  // A compaction has removed the records that the versions in a hole below it follow from.
-  if (holes.some(({ first }) => first <= Math.max(compactRevision, floor))) return undefined;
-  const entries = (after: number): Iterable<WalEntry> =>
-    certainEntries([wal], { after: Math.max(after, wal.lastForcedIndex), upTo: index });
-  const found = await findAnchors(intactRows, entries(0), pacer, floor);
-  const anchors = isOpen ? found : [...found.filter((anchor) => canFollow(anchor, end)), end];
-  const job = {
-    rows: intactRows,
-    entries,
-    wanted: holes,
-    anchors,
-    openEnd: isOpen ? index : undefined,
-    compactRevision,
-    hasCompactedHoles: false,
-    pacer,
-  };
-  const rows = new Overlay(intactRows);
-  const proven: RevisionRange[] = [];
-  for await (const { steps, records, isExact } of rebuildRecords(job)) {
-    if (!isExact) continue;
-    const last = steps.at(-1)!;
-    appendRange(proven, steps[0]!.revision + 1, last.index === index ? Infinity : last.revision);
-    for (const { key, value } of records)
-      if (holes.some((hole) => isInHole(key, hole))) rows.put('key', key, value);
-  }
-  return subtractRanges(holes, proven).length === 0 ? rows : undefined;
-}
 
 /** Returns the revisions of the holes, up to the end of a state. */
 export function holeRevisions(holes: readonly Hole[], revision: number): RevisionRange[] {
@@ -87,11 +34,12 @@ export function holeRevisions(holes: readonly Hole[], revision: number): Revisio
 
 /**
  * States what a salvage of the database can lack, and names the keys for which it has not followed the intact pages. Returns
- * the number of live values that it has taken from them on trust.
+ * the number of live values that it has taken from them on trust. `keys` are those of {@link markKeys}.
  */
 export async function* auditBounds(
   { intactRows, holes, buckets, finishedRevision = -1 }: LocatedDamage & { intactRows: BackendView },
-  { claim, result, pacer }: Pick<AuditCase, 'claim' | 'result' | 'pacer'>,
+  { result, pacer }: Pick<AuditCase, 'result' | 'pacer'>,
+  keys: KeyTable,
 ): LossesAndLimits<number> {
   const countSupplied = (hole: Hole): number => {
     const rows = result.rows.scan('key', { from: hole.before, to: hole.after });
@@ -116,8 +64,6 @@ export async function* auditBounds(
   // Located damage without a lost row is that of a meta page.
   if (holes.length + buckets.length === 0)
     yield reportLoss('later-writes', 'a meta page is invalid, so the last commit may be lost');
-  const range = claim.until && { to: encodeRevision(result.revision + 1, 0) };
-  const keys = await markKeys(pairRows(intactRows.scan('key', range), result.rows.scan('key')), holes, pacer);
   let [trustedCount, disputedCount] = [0, 0];
   keys.forEach(() => {
     trustedCount += Number(keys.words[keys.at + STATE] === INTACT);
@@ -133,52 +79,60 @@ export async function* auditBounds(
   return trustedCount;
 }
 
-/** The rows of the intact pages and of the result at one revision key. */
-interface RowPair {
-  intact: Pair | undefined;
-  own: Pair | undefined;
-  /** Whether the intact pages have ended before it. */
-  isLater: boolean;
-}
-
-function* pairRows(intactRows: Iterable<Pair>, ownRows: Iterable<Pair>): Generator<RowPair> {
-  const [left, right] = [intactRows[Symbol.iterator](), ownRows[Symbol.iterator]()];
-  const next = (rows: Iterator<Pair>): Pair | undefined => rows.next().value as Pair | undefined;
-  for (let [a, b] = [next(left), next(right)]; a ?? b;) {
-    const order = a && b ? compareBytes(a.key, b.key) : a ? -1 : 1;
-    yield { intact: order <= 0 ? a : undefined, own: order >= 0 ? b : undefined, isLater: !a };
-    if (order <= 0) a = next(left);
-    if (order >= 0) b = next(right);
-  }
-}
-
 /**
  * Marks each key whose last intact record the result lacks, and each whose last record in the result lies where the intact
- * pages have none.
+ * pages have none. Passes each record of the result to `visit`. A record that both take from the same bytes is read once.
  */
-async function markKeys(pairs: Iterable<RowPair>, holes: readonly Hole[], pacer: Pacer): Promise<KeyTable> {
+export async function markKeys(
+  { intactRows, holes, fileName }: LocatedDamage & { intactRows: BackendView },
+  { claim, result, pacer }: Pick<AuditCase, 'claim' | 'result' | 'pacer'>,
+  visit: (record: RecordView, bytes: Uint8Array) => void,
+): Promise<KeyTable> {
   const [keys, record] = [new KeyTable(IS_DISPUTED + 1), new RecordView()];
-  const select = ({ key, value }: Pair): void => {
-    record.decodeRevision(key, 0, key.length);
-    record.decodeValue(value, 0, value.length);
-    keys.find(value, record.keyStart, record.keyEnd);
+  /** Returns whether the record has a key. */
+  const select = ({ key, value }: Pair): boolean => {
+    const problem = record.decodeRevision(key, 0, key.length) ?? record.decodeValue(value, 0, value.length);
+    if (problem) throw malformedRecord(problem);
+    return value.length > 0 && keys.find(value, record.keyStart, record.keyEnd);
   };
   const mark = (isDisputed: boolean): void => {
     keys.words[keys.at + IS_DISPUTED] = Number(isDisputed);
   };
-  for (const { intact, own, isLater } of pairs) {
-    if (pacer.isDue()) await pacer.yieldIfDue();
-    const isEqual = intact !== undefined && own !== undefined && compareBytes(intact.value, own.value) === 0;
-    if (intact?.value.length && !isEqual) {
-      select(intact);
-      // A compaction of the result drops a tombstone together with the earlier records of its key.
+  const isEqual = (intact: Pair, own: Pair): boolean => {
+    const { source, offset, size } = own.extent ?? {};
+    const isSameBytes = source?.name === fileName && offset === intact.at && size === intact.value.length;
+    return isSameBytes || compareBytes(intact.value, own.value) === 0;
+  };
+  const range = claim.until && { to: encodeRevision(result.revision + 1, 0) };
+  const left = intactRows.scan('key', range)[Symbol.iterator]();
+  const right = result.rows.scan('key')[Symbol.iterator]();
+  let [intact, own] = [nextRow(left), nextRow(right)];
+  for (let count = 1; intact ?? own; count++) {
+    if (count % ROWS_PER_PACER_CHECK === 0 && pacer.isDue()) await pacer.yieldIfDue();
+    const order = compareRows(intact, own);
+    const isShared = order === 0 && isEqual(intact!, own!);
+    // A compaction of the result drops a tombstone together with the earlier records of its key.
+    if (order <= 0 && !isShared && select(intact!))
       mark(!record.isTombstone || keys.words[keys.at + STATE] !== ABSENT);
+    if (order >= 0) {
+      const row = isShared ? intact! : own!;
+      if (select(row)) {
+        const liveState = isShared ? INTACT : SUPPLIED;
+        keys.words[keys.at + STATE] = record.isTombstone ? ABSENT : liveState;
+        mark(!isShared && intact !== undefined && !holes.some((hole) => isInHole(row.key, hole)));
+      }
+      visit(record, row.value);
+      own = nextRow(right);
     }
-    if (!own?.value.length) continue;
-    select(own);
-    const liveState = isEqual ? INTACT : SUPPLIED;
-    keys.words[keys.at + STATE] = record.isTombstone ? ABSENT : liveState;
-    mark(!isEqual && !isLater && !holes.some((hole) => isInHole(own.key, hole)));
+    if (order <= 0) intact = nextRow(left);
   }
   return keys;
+}
+
+const nextRow = (rows: Iterator<Pair>): Pair | undefined => rows.next().value as Pair | undefined;
+
+/** Orders two rows by their keys. A missing row comes last. */
+function compareRows(a: Pair | undefined, b: Pair | undefined): number {
+  if (!a || !b) return a ? -1 : 1;
+  return compareRuns(a.key, 0, a.key.length, b.key, 0, b.key.length);
 }

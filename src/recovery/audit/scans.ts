@@ -4,7 +4,6 @@ import { isDeepStrictEqual } from 'node:util';
 import { isFile } from '../../base/fs/directory.ts';
 import type { Source } from '../../base/fs/source.ts';
 import { ascending } from '../../base/bytes/order.ts';
-import { once } from '../../base/work/once.ts';
 import type { Pacer } from '../../base/work/pacer.ts';
 import { countsAsDamage, worstOutcome } from '../../check/outcome.ts';
 import { verify } from '../../check/verify.ts';
@@ -29,8 +28,9 @@ import { holdsSecondDatabase, readFileParts } from '../../store/file-parts.ts';
 import { EMPTY_STORE_REVISION, newestRevision } from '../../store/mvcc/newest-revision.ts';
 import { type Origin, originOf } from '../../store/schema/origin.ts';
 import type { SchemaState } from '../../store/schema/state.ts';
-import type { DatabaseFacts, InputFacts } from '../facts.ts';
-import { locateDamage, type LocatedDamage } from '../../replay/located-damage.ts';
+import type { DatabaseFacts, InputFacts, WalFacts } from '../facts.ts';
+import { type LocatedDamage } from '../../replay/located-damage.ts';
+import type { HashedSpan } from '../../replay/hashed-puts.ts';
 
 /** A data directory or a member directory. */
 export interface ScannedMember {
@@ -41,7 +41,7 @@ export interface ScannedMember {
   wal?: ScannedWal;
 }
 
-export interface ScannedWal extends WalReading {
+export interface ScannedWal extends WalFacts {
   name: string;
   member: ScannedMember | undefined;
 }
@@ -157,7 +157,7 @@ async function examineDatabase(
     name: facts.file.name,
     member,
     damage,
-    locate: once(() => locateDamage(source, pacer)),
+    locate: () => facts.live.locate(),
     isOpen: !facts.hasBothMetas || schema === undefined || treeRevision === undefined,
     schema,
     origin: schema && !wal?.isRestored ? originOf(schema, treeRevision) : undefined,
@@ -242,4 +242,11 @@ function orUndefined<T>(read: () => T): T | undefined {
   } catch (error) {
     return ignoreDamage(error);
   }
+}
+
+/** Returns the hashed spans of some WALs. */
+export async function hashAllSpans(wals: readonly ScannedWal[]): Promise<HashedSpan[]> {
+  const spans: HashedSpan[] = [];
+  for (const { hashSpans } of wals) spans.push(...(await hashSpans()));
+  return spans;
 }

@@ -8,9 +8,7 @@
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { listNames } from '../../base/fs/directory.ts';
-import type { Pacer } from '../../base/work/pacer.ts';
 import { countWrites, mustWrite } from '../../check/agreement/writes.ts';
-import { ignoreDamage } from '../../errors.ts';
 import type { Member } from '../../format/proto/member-json.ts';
 import { CONF_CHANGE_TYPE } from '../../format/proto/raftpb.ts';
 import { parseSnapName } from '../../format/snap/file.ts';
@@ -35,7 +33,6 @@ import {
   type SourceGaps,
   type StoredState,
 } from './case.ts';
-import { fillHoles } from './holes.ts';
 import { type EntryLink, linkedEntries, linkEntries, replayLinks } from './links.ts';
 import { replayAndCompare } from './outcomes.ts';
 import { findHistoryDoubt } from './restores.ts';
@@ -109,7 +106,7 @@ export function emptyState(version: Version): PlacedState {
 }
 
 /** Returns the source, or the reason why there is none. */
-async function openSource({ claim, result, scans, pacer }: AuditCase): Promise<ProvenSource | string> {
+async function openSource({ claim, result, scans }: AuditCase): Promise<ProvenSource | string> {
   const { source } = claim;
   if (source?.kind === 'empty') {
     return { ...emptyState(detectDataVersion(result.schema, scans.wals[0]?.wal)), scan: undefined };
@@ -117,7 +114,7 @@ async function openSource({ claim, result, scans, pacer }: AuditCase): Promise<P
   const scan = scans.databases.find(({ name }) => name === source?.path);
   if (!scan?.metas) return 'the result has no undamaged source';
   const kind = source!.kind;
-  const state = await readSourceState(kind, scan, pacer);
+  const state = await readSourceState(kind, scan);
   if (!state) return `${scan.name} is damaged: ${scan.damage}`;
   const original = scans.databases.find((other) => mayHoldSameCommit(other, scan));
   const damage =
@@ -134,12 +131,11 @@ async function openSource({ claim, result, scans, pacer }: AuditCase): Promise<P
 async function readSourceState(
   kind: 'live' | 'older' | 'filled',
   scan: ScannedDatabase,
-  pacer: Pacer,
 ): Promise<StoredState | undefined> {
   if (kind === 'filled') {
-    const located = await scan.locate();
-    const rows = located && (await fillHoles(scan, located, pacer).catch(ignoreDamage));
-    return rows && placeState(rows, scan.name);
+    const own = scan.member?.wal;
+    const filled = own && (await scan.locate()) && (await scan.facts.live.fill(own));
+    return filled && { ...placeState(filled.rows, scan.name), tree: scan.facts.live, filled };
   }
   const tree = scan.facts[kind];
   return tree && !(await tree.findDamage()) ? placeTree(tree) : undefined;

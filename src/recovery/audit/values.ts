@@ -10,13 +10,10 @@
  */
 import { fromLatin1, latin1 } from '../../base/bytes/order.ts';
 import { plural } from '../../base/text/humanize.ts';
-import type { Pacer } from '../../base/work/pacer.ts';
-import { findZeroedValues } from '../../check/zeroed-values.ts';
 import { ALARM_TYPE } from '../../format/proto/rpcpb.ts';
 import { isCertainSpan } from '../../datadir/effective-wal.ts';
 import {
   findAltered,
-  findDamagedCopies,
   type LoggedSpan,
   PutDigests,
   type RecordPosition,
@@ -26,9 +23,10 @@ import type { AffectedKey, Uncertainty } from '../../replay/losses.ts';
 import { walFloor } from '../../replay/rebuild/anchors.ts';
 import { leaseKey } from '../../store/apply/leases.ts';
 import type { BackendView } from '../../store/backend/backend.ts';
-import { KeyTable } from '../../store/mvcc/key-table.ts';
-import { encodeRevision, type RecordView } from '../../store/mvcc/record.ts';
+import { encodeRevision } from '../../store/mvcc/record.ts';
 import { eachRecord, type TakeRecord } from '../../store/mvcc/records.ts';
+import { certainPuts, HashedRecord } from '../../replay/hashed-puts.ts';
+import type { NewestByKey } from '../../check/history.ts';
 import {
   type AuditCase,
   type CheckedSource,
@@ -41,10 +39,9 @@ import {
   reportLoss,
 } from './case.ts';
 import { findSuspectRecords } from './foreign-records.ts';
-import type { ScannedWal } from './scans.ts';
+import { hashAllSpans, type ScannedWal } from './scans.ts';
+import type { ResultScan } from './result-scan.ts';
 
-/** Layout of a key's record: two words of its hash, and one float. */
-const [KEY_WORDS, MOD_REVISION] = [4, 1];
 const PAGE_SIZE = 4096;
 /** Number of zeros that a value may have next to a zeroed page by chance. */
 const ADJACENT_ZEROS_MAX = 8;
@@ -63,7 +60,11 @@ interface LiveRecords {
 }
 
 /** Returns the number of live values that no checksum and no second copy cover. */
-export async function* auditValues(audit: AuditCase, source: CheckedSource): LossesAndLimits<number> {
+export async function* auditValues(
+  audit: AuditCase,
+  source: CheckedSource,
+  scanned: ResultScan,
+): LossesAndLimits<number> {
   const { scan, confirmedRevision, revision } = source;
   if (!scan) return 0;
   // Another database that has every record is a better copy than the WAL, or than a damaged one.
@@ -72,9 +73,10 @@ export async function* auditValues(audit: AuditCase, source: CheckedSource): Los
   const isSealed = scan.isSealed && isIntact(scan);
   const suspects = isConfirmed ? new Map<number, string>() : await findSuspectRecords(audit);
   if (isSealed && suspects.size === 0) return 0;
-  const spans = isConfirmed ? [] : spansOfSource(audit, source);
-  const puts = await PutDigests.read(spans, audit.pacer);
-  const live = await readLiveRecords({ puts, suspects }, audit, source);
+  const wals = isConfirmed ? [] : listWalsOfSource(audit, source);
+  const spans = listSpans(wals);
+  const puts = new PutDigests(certainPuts(await hashAllSpans(wals)));
+  const live = await readLiveRecords({ puts, suspects, scanned }, audit, source);
   const { uncoveredCount, disputedCount, unmatched, keys } = live;
   const { name, damage } = scan;
   yield { keys };
@@ -100,19 +102,21 @@ export async function* auditValues(audit: AuditCase, source: CheckedSource): Los
 }
 
 /** A WAL that ends before the source cannot prove the same history, but still holds a copy of its writes. */
-function spansOfSource({ scans, ownWals }: AuditCase, { index }: ProvenSource): LoggedSpan[] {
-  return scans.wals
-    .filter((scan) => ownWals.has(scan) || scan.wal.lastIndex < index)
-    .flatMap(({ wal, isDamaged }) =>
-      wal
-        .spans()
-        .map((span, i) => ({
-          ...span,
-          followsDamage: isDamaged && i > 0,
-          lastAccessChange: wal.cluster.lastAccessChange,
-        }))
-        .filter(isCertainSpan),
-    );
+function listWalsOfSource({ scans, ownWals }: AuditCase, { index }: ProvenSource): ScannedWal[] {
+  return scans.wals.filter((scan) => ownWals.has(scan) || scan.wal.lastIndex < index);
+}
+
+function listSpans(wals: readonly ScannedWal[]): LoggedSpan[] {
+  return wals.flatMap(({ wal, isDamaged }) =>
+    wal
+      .spans()
+      .map((span, i) => ({
+        ...span,
+        followsDamage: isDamaged && i > 0,
+        lastAccessChange: wal.cluster.lastAccessChange,
+      }))
+      .filter(isCertainSpan),
+  );
 }
 
 /** Returns a revision up to which no entry has written. The indexes in the WAL of another history give no bound. */
@@ -122,29 +126,41 @@ function floorOfSource({ scans, ownWals }: AuditCase, source: ProvenSource): num
   return walFloor(source, Math.min(...firstIndexes));
 }
 
-/** Returns a test of whether a record has the mod revision that its key has in these rows. */
-async function indexLiveRecords(
-  rows: BackendView,
-  pacer: Pacer,
-): Promise<(record: RecordView, bytes: Uint8Array) => boolean> {
-  const keys = new KeyTable(KEY_WORDS);
-  await eachRecord(rows, { pacer }, ({ main, isEmpty, isTombstone, keyStart, keyEnd }, { value }) => {
-    if (!isEmpty && keys.find(value, keyStart, keyEnd))
-      keys.floats[(keys.at >>> 1) + MOD_REVISION] = isTombstone ? 0 : main;
+/**
+ * Returns the number of unconfirmed live values up to the floor, without reading them. Returns undefined if one has lost its
+ * lease, which only its record can name.
+ */
+function countBelowFloor(
+  newest: NewestByKey,
+  floor: number,
+  { result }: AuditCase,
+  source: CheckedSource,
+): number | undefined {
+  let [count, hasLostLease] = [0, false];
+  newest.forEachKey((_, record) => {
+    if (record.isTombstone || record.main > floor) return;
+    hasLostLease ||= record.hasLease && !result.rows.get('lease', leaseKey(record.lease));
+    if (record.main > source.confirmedRevision) count++;
   });
-  return ({ main, keyStart, keyEnd }, bytes) =>
-    keys.find(bytes, keyStart, keyEnd, false) && keys.floats[(keys.at >>> 1) + MOD_REVISION] === main;
+  return hasLostLease ? undefined : count;
 }
 
 async function readLiveRecords(
-  { puts, suspects }: { puts: PutDigests; suspects: ReadonlyMap<number, string> },
+  {
+    puts,
+    suspects,
+    scanned,
+  }: { puts: PutDigests; suspects: ReadonlyMap<number, string>; scanned: ResultScan },
   audit: AuditCase,
   source: CheckedSource,
 ): Promise<LiveRecords> {
   const { result, pacer } = audit;
-  const isLive = await indexLiveRecords(result.rows, pacer);
+  const { isLive, newest } = scanned;
+  const hashed = new HashedRecord();
   const floor = floorOfSource(audit, source);
-  const found: LiveRecords = { uncoveredCount: 0, disputedCount: 0, unmatched: [], keys: [] };
+  const belowCount =
+    newest && suspects.size === 0 ? countBelowFloor(newest, floor, audit, source) : undefined;
+  const found: LiveRecords = { uncoveredCount: belowCount ?? 0, disputedCount: 0, unmatched: [], keys: [] };
   const visit: TakeRecord = (record, { value }) => {
     const { main, sub } = record;
     if (record.isEmpty || record.isTombstone || !isLive(record, value)) return;
@@ -155,7 +171,8 @@ async function readLiveRecords(
     if (main <= source.confirmedRevision) return;
     const content = value.subarray(record.valueStart, record.valueEnd);
     const isZeroed = hasZeroPages(content);
-    const isLogged = (main > floor || isZeroed || suspects.has(main)) && puts.has(key, content);
+    hashed.select(record, value);
+    const isLogged = (main > floor || isZeroed || suspects.has(main)) && puts.has(hashed);
     // The put may have failed or been overwritten. Only the comparison with the WAL tells.
     if (!isLogged || (source.uncoveredRevisions?.has(main) ?? true)) found.uncoveredCount++;
     if (isLogged) return;
@@ -164,10 +181,11 @@ async function readLiveRecords(
       for (const disputed of new Set([latin1(key), suspects.get(main)!]))
         name('conflict', fromLatin1(disputed));
     }
-    if (main > floor && puts.hasSimilar(key, content)) found.unmatched.push({ main, sub });
+    if (main > floor && puts.hasSimilar(hashed)) found.unmatched.push({ main, sub });
     if (isZeroed) name('zero-sector');
   };
-  await eachRecord(source.rows, { pacer }, visit, { to: encodeRevision(source.revision + 1, 0) });
+  const from = belowCount === undefined ? undefined : encodeRevision(floor + 1, 0);
+  await eachRecord(source.rows, { pacer }, visit, { from, to: encodeRevision(source.revision + 1, 0) });
   return found;
 }
 
@@ -175,27 +193,20 @@ async function readLiveRecords(
 export async function* auditZeroedValues(
   rows: BackendView,
   wals: readonly ScannedWal[],
-  pacer: Pacer,
+  { zeros }: ResultScan,
 ): LossesAndLimits {
-  const zeroed = await findZeroedValues(
-    rows,
-    wals.map(({ wal }) => wal),
-    pacer,
-  );
+  const zeroed = await zeros.findDamaged(rows, () => Promise.resolve(wals.map(({ wal }) => wal)));
   yield {
     keys: zeroed.map(({ key, main }) => ({ key: fromLatin1(key), doubt: 'zeroed-object', revision: main })),
   };
 }
 
-/** Names the altered values of a result without a source. */
-export async function* nameAlteredValues({ scans, result, pacer }: AuditCase): LossesAndLimits {
-  const spans = scans.wals.flatMap(({ wal }) => wal.spans().filter(isCertainSpan));
-  yield nameKeys(await findDamagedCopies(result.rows, spans, pacer), 'conflict');
-}
-
 /** Returns whether a run of zeros inside the value is as long as some pages. Zeros at its end are usually padding. */
 function hasZeroPages(value: Uint8Array): boolean {
-  if (value.length <= PAGE_SIZE) return false;
+  // A page of zeros includes one of these bytes.
+  let at = PAGE_SIZE - 1;
+  while (at < value.length && value[at] !== 0) at += PAGE_SIZE;
+  if (at >= value.length) return false;
   const bytes = Buffer.from(value.buffer, value.byteOffset, value.length);
   for (let start = bytes.indexOf(ZERO_PAGE); start >= 0;) {
     let end = start + PAGE_SIZE;

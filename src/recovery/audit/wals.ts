@@ -3,10 +3,9 @@ import { crc32c } from '../../base/hash/crc32c.ts';
 import { countWrites } from '../../check/agreement/writes.ts';
 import { ignoreDamage } from '../../errors.ts';
 import { detectDataVersion } from '../../datadir/data-version.ts';
-import type { WalEntry } from '../../datadir/effective-wal.ts';
 import { replayWal } from '../../datadir/replay.ts';
 import { findConflictingKeys, type PlacedState, placeState } from '../../replay/comparison.ts';
-import { type Anchor, canFollow, findAnchors } from '../../replay/rebuild/anchors.ts';
+import { type Anchor, canFollow } from '../../replay/rebuild/anchors.ts';
 import { compareWals, endsInBump, rowsAt } from '../../replay/shared-history.ts';
 import { THROWAWAY_PASSWORD_COST } from '../../store/apply/users.ts';
 import { BoltView } from '../../store/backend/bolt-view.ts';
@@ -48,14 +47,13 @@ export function markForeign(scan: ScannedWal, audit: AuditCase): LossOrLimit[] {
 export async function placeWal(
   scan: ScannedWal,
   audit: AuditCase,
-  isProven: boolean,
+  { isProven, anchors }: { isProven: boolean; anchors: readonly Anchor[] },
 ): Promise<'placed' | 'unrefuted' | 'unplaced'> {
-  const { result, ownWals, pacer } = audit;
-  const entries = (): Iterable<WalEntry> => scan.wal.entries({ after: 0, upTo: result.index });
-  if (ownWals.has(scan) || countWrites(entries(), 1) === 0) return 'placed';
+  const { result, ownWals } = audit;
+  const entries = scan.wal.entries({ after: 0, upTo: result.index });
+  if (ownWals.has(scan) || countWrites(entries, 1) === 0) return 'placed';
   const committed = isProven ? await replayMember(scan, scan.wal.commit, audit) : undefined;
   if (committed && !(await isEarlier(committed, audit))) return 'unplaced';
-  const anchors = (await findAnchors(result.rows, entries(), pacer).catch(ignoreDamage)) ?? [];
   if (!isProven) return precedesSalvage(anchors, audit) ? 'placed' : 'unplaced';
   if (anchors.length > 0 && (committed || (await hasUniqueValue(anchors, audit)))) return 'placed';
   // Without a common write, a conflict in the uncommitted entries may show another history.

@@ -157,7 +157,7 @@ export class RecoveryInputs {
   async #addWal(path: string, files: readonly Segment[], facts: InputFacts): Promise<InputWal> {
     // The database of a running member may be deleted, or not be among the inputs.
     assertStopped(files.at(-1)!.path);
-    const { wal, findings, endLoss, badSectorCount } = await facts.wal(files);
+    const { wal, hashSpans, findings, endLoss, badSectorCount } = await facts.wal(files);
     const [first, ...more] = findings.filter(countsAsDamage);
     if (first) {
       const rest = more.length > 0 ? ` (and ${plural(more.length, 'more finding')})` : '';
@@ -169,7 +169,7 @@ export class RecoveryInputs {
     const { end } = wal.reader;
     if (end?.verdict === 'torn' && !wal.isEndDamaged)
       this.warnings.push(`the last write to ${end.file} is incomplete, as after a crash`);
-    this.wals.push({ path, wal, damage: first, endLoss });
+    this.wals.push({ path, wal, hashSpans, damage: first, endLoss });
     return this.wals.at(-1)!;
   }
 }

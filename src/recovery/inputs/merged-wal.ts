@@ -12,11 +12,11 @@ import {
   type WalEntry,
 } from '../../datadir/effective-wal.ts';
 import type { Finding } from '../../errors.ts';
+import type { FillingWal } from '../../replay/rebuild/holes.ts';
 
 /** The WAL of one member. */
-export interface InputWal {
+export interface InputWal extends FillingWal {
   path: string;
-  wal: EffectiveWal;
   /** The first damage, and the reason why entries may be missing at the end. */
   damage?: Finding | undefined;
   endLoss?: string | undefined;
@@ -50,7 +50,7 @@ export class MergedWal {
   readonly #spans: InputSpan[];
 
   /** `applied` holds the positions of the databases. An entry that a database has applied is committed. */
-  constructor(wals: readonly InputWal[], applied: readonly AppliedPoint[]) {
+  constructor(wals: ReadonlyArray<Pick<InputWal, 'wal'>>, applied: readonly AppliedPoint[]) {
     const all = wals.flatMap(({ wal }) => wal.spans().map((span) => ({ ...span, owner: wal })));
     const spans = all.filter(isCertainSpan);
     this.uncertain = all.filter((span) => !isCertainSpan(span));

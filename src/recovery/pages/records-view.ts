@@ -83,14 +83,35 @@ export class RecordsView implements BackendView {
 
   *#rows(start: number, end: number): Generator<Pair> {
     const reader = new FoundValueReader(this.#records, end);
-    for (let at = start; at < end; at++) {
-      const record = this.#records.get(at)!;
-      const valueStart = reader.load(record, at);
-      yield {
-        key: encodeRecordKey(record),
-        value: reader.bytes.subarray(valueStart, valueStart + storedValueSize(record)),
-      };
-    }
+    for (let at = start; at < end; at++) yield new FoundRow(this.#records.get(at)!, at, reader);
+  }
+}
+
+/** A row that reads its value on demand. A spread loses that value. */
+class FoundRow implements Pair {
+  readonly key: Uint8Array;
+  readonly #record: FoundRecord;
+  readonly #index: number;
+  readonly #reader: FoundValueReader;
+  #value: Uint8Array | undefined;
+
+  constructor(record: FoundRecord, index: number, reader: FoundValueReader) {
+    this.key = encodeRecordKey(record);
+    this.#record = record;
+    this.#index = index;
+    this.#reader = reader;
+  }
+
+  get extent(): NonNullable<Pair['extent']> {
+    const { bytes, origin, offset, size } = this.#record;
+    return { source: bytes ? undefined : origin.source, offset, size };
+  }
+
+  get value(): Uint8Array {
+    if (this.#value) return this.#value;
+    const start = this.#reader.load(this.#record, this.#index);
+    this.#value = this.#reader.bytes.subarray(start, start + storedValueSize(this.#record));
+    return this.#value;
   }
 }
 

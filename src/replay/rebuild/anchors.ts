@@ -2,14 +2,14 @@
  * Finds WAL entries whose revision is certain. The WAL does not store revisions, but if exactly one entry puts a key
  * with a given value, and exactly one record holds them, that entry wrote that record.
  */
-import { crc32c } from '../../base/hash/crc32c.ts';
 import type { Pacer } from '../../base/work/pacer.ts';
-import { flatten, mustWrite } from '../../check/agreement/writes.ts';
+import { mustWrite } from '../../check/agreement/writes.ts';
 import type { WalEntry } from '../../datadir/effective-wal.ts';
 import type { BackendView } from '../../store/backend/backend.ts';
-import { encodeRevision } from '../../store/mvcc/record.ts';
+import { encodeRevision, type RecordView } from '../../store/mvcc/record.ts';
 import { eachRecord } from '../../store/mvcc/records.ts';
 import { writeIn } from '../shared-history.ts';
+import { type HashedPair, type HashedPut, HashedRecord, hashPuts } from '../hashed-puts.ts';
 
 /** The revision of the store after the entry at `index`. */
 export interface Anchor {
@@ -17,6 +17,7 @@ export interface Anchor {
   revision: number;
 }
 
+const SHAPE_COUNT = 1 << 21;
 const AMBIGUOUS = -1;
 /** Factor that combines a 32-bit hash and a 20-bit hash into one exact number. */
 const HASH_SCALE = 2 ** 20;
@@ -36,34 +37,61 @@ export async function findAnchors(
   pacer: Pacer,
   floor = 0,
 ): Promise<Anchor[]> {
-  const writers = new Map<number, number>();
-  for (const entry of entries) {
-    const op = writeIn(entry);
-    for (const { requestPut: put } of op ? flatten(op) : []) {
-      if (!put || put.ignoreValue) continue;
-      const hash = hashOfPut(put.key, put.value);
-      writers.set(hash, (writers.get(hash) ?? entry.index) === entry.index ? entry.index : AMBIGUOUS);
-    }
-    if (pacer.isDue()) await pacer.yieldIfDue();
-  }
-  if (writers.size === 0) return [];
+  return await findAnchorsAmong(await hashPuts(entries, pacer), rows, { pacer, floor });
+}
 
-  const revisions = new Map<number, number>();
+/** Like {@link findAnchors}, for puts that are hashed already. */
+export async function findAnchorsAmong(
+  puts: readonly HashedPut[],
+  rows: BackendView,
+  { pacer, floor }: { pacer: Pacer; floor: number },
+): Promise<Anchor[]> {
+  if (puts.every(({ keepsValue }) => keepsValue)) return [];
+  const [search, hashed] = [new AnchorSearch(puts), new HashedRecord()];
+  const range = floor > 0 ? { from: encodeRevision(floor + 1, 0) } : {};
   await eachRecord(
     rows,
     { pacer },
-    ({ main, isTombstone, keyStart, keyEnd, valueStart, valueEnd }, { value }) => {
-      if (isTombstone) return;
-      const index = writers.get(
-        hashOfPut(value.subarray(keyStart, keyEnd), value.subarray(valueStart, valueEnd)),
-      );
-      if (index === undefined || index === AMBIGUOUS) return;
-      revisions.set(index, (revisions.get(index) ?? main) === main ? main : AMBIGUOUS);
-    },
-    floor > 0 ? { from: encodeRevision(floor + 1, 0) } : {},
+    (record, { value }) => search.add(record, hashed.select(record, value)),
+    range,
   );
-  const anchors = Array.from(revisions, ([index, revision]) => ({ index, revision }));
-  return consistentAnchors(anchors.filter(({ revision }) => revision !== AMBIGUOUS));
+  return search.anchors();
+}
+
+/** Finds the anchors among some puts, while the caller passes each record to it. */
+export class AnchorSearch {
+  /** The index of the entry by the hash of its put. */
+  readonly #writers = new Map<number, number>();
+  /** One bit for each key and size of a put. A record without its bit needs no checksum of its value. */
+  readonly #shapes = new Uint8Array(SHAPE_COUNT / 8);
+  /** The revision by the index of its entry. */
+  readonly #revisions = new Map<number, number>();
+
+  constructor(puts: readonly HashedPut[]) {
+    for (const put of puts.filter(({ keepsValue }) => !keepsValue)) {
+      setOnce(this.#writers, hashOfPut(put), put.index);
+      const shape = shapeOfPut(put);
+      this.#shapes[shape >>> 3]! |= 1 << (shape & 7);
+    }
+  }
+
+  add({ main, isTombstone }: RecordView, hashed: HashedPair): void {
+    const shape = shapeOfPut(hashed);
+    if (isTombstone || (this.#shapes[shape >>> 3]! & (1 << (shape & 7))) === 0) return;
+    const index = this.#writers.get(hashOfPut(hashed));
+    if (index !== undefined && index !== AMBIGUOUS) setOnce(this.#revisions, index, main);
+  }
+
+  /** Returns the anchors in ascending order of index and revision. */
+  anchors(): Anchor[] {
+    const anchors = Array.from(this.#revisions, ([index, revision]) => ({ index, revision }));
+    return consistentAnchors(anchors.filter(({ revision }) => revision !== AMBIGUOUS));
+  }
+}
+
+/** Sets a value. A key that gets two different ones has the value `AMBIGUOUS`. */
+function setOnce(map: Map<number, number>, key: number, value: number): void {
+  map.set(key, (map.get(key) ?? value) === value ? value : AMBIGUOUS);
 }
 
 /**
@@ -84,9 +112,11 @@ export function anchorBefore(first: Anchor, revisionMin: number, entries: Iterab
   return count > 0 ? [{ index: writeIndexes.at(-count)! - 1, revision: first.revision - count }] : [];
 }
 
-function hashOfPut(key: Uint8Array, value: Uint8Array): number {
-  return crc32c(value) * HASH_SCALE + (crc32c(key) % HASH_SCALE);
+function hashOfPut({ keyCrc, valueCrc }: HashedPair): number {
+  return (valueCrc >>> 0) * HASH_SCALE + (keyCrc & (HASH_SCALE - 1));
 }
+
+const shapeOfPut = ({ keyCrc, valueSize }: HashedPair): number => (keyCrc ^ valueSize) & (SHAPE_COUNT - 1);
 
 /** Returns whether `next` can follow `anchor`. Each revision needs an entry of its own. */
 export function canFollow(anchor: Anchor, next: Anchor): boolean {

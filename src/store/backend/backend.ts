@@ -1,5 +1,7 @@
 /** Interfaces for the storage of etcd's state: buckets of rows in byte order, independent of the engine. */
 import type { Pacer } from '../../base/work/pacer.ts';
+import type { Source } from '../../base/fs/source.ts';
+import { ascending, fromLatin1 } from '../../base/bytes/order.ts';
 import type { LeafSource } from './leaf-source.ts';
 
 export interface Pair {
@@ -7,6 +9,16 @@ export interface Pair {
   value: Uint8Array;
   /** Byte offset of the value in the file, if the view knows it. */
   at?: number;
+  /** The bytes of a file that hold the value. A view that names them reads the value only on demand. */
+  extent?: { source: Source | undefined; offset: number; size: number };
+}
+
+/** How a view differs from the stored rows below it. */
+export interface Layering {
+  /** The same object for the same stored rows. */
+  stored: object;
+  /** The `latin1` keys of the rows that were set or deleted since, in no order. */
+  changedKeys: readonly string[];
 }
 
 export interface ScanRange {
@@ -25,6 +37,21 @@ export interface BackendView {
    * during the scan.
    */
   scan(bucket: string, range?: ScanRange): Iterable<Pair>;
+  /** Use {@link layeringOf} instead. */
+  layering?(bucket: string): Layering;
+}
+
+/** Returns how a bucket of a view differs from its stored rows. A view that does not say is its own store. */
+export function layeringOf(view: BackendView, bucket: string): Layering {
+  return view.layering?.(bucket) ?? { stored: view, changedKeys: [] };
+}
+
+/** Yields the rows that exist among some `latin1` keys, in byte order. */
+export function* readChanged(view: BackendView, bucket: string, names: readonly string[]): Generator<Pair> {
+  for (const key of [...new Set(names)].sort(ascending).map(fromLatin1)) {
+    const value = view.get(bucket, key);
+    if (value) yield { key, value };
+  }
 }
 
 /** Write access to rows. The backend takes ownership of keys and values; the caller must not modify them. */

@@ -2,7 +2,7 @@
  * Puts and deletes that are held in memory on top of the stored rows. Keys are sorted on demand, unless they already
  * arrived in ascending order, as revisions do.
  */
-import { ascending, fromLatin1, latin1 } from '../../base/bytes/order.ts';
+import { ascending, compareRuns, fromLatin1, latin1 } from '../../base/bytes/order.ts';
 import type { Edits } from '../rewrite.ts';
 import type { Pair, ScanRange } from './backend.ts';
 
@@ -85,12 +85,18 @@ export class Changes {
 
 function* merged(base: Iterable<Pair>, names: readonly string[], rows: Rows): Generator<Pair> {
   let next = 0;
+  let nextKey = fromLatin1(names[0]!) as Uint8Array | undefined;
   for (const pair of base) {
+    if (!nextKey || compareRuns(pair.key, 0, pair.key.length, nextKey, 0, nextKey.length) < 0) {
+      yield pair;
+      continue;
+    }
     const name = latin1(pair.key);
     for (; next < names.length && names[next]! <= name; next++) {
       const row = changedRow(names[next]!, rows);
       if (row) yield row;
     }
+    nextKey = next < names.length ? fromLatin1(names[next]!) : undefined;
     if (names[next - 1] !== name) yield pair;
   }
   for (; next < names.length; next++) {

@@ -4,7 +4,14 @@
  */
 import { latin1 } from '../../base/bytes/order.ts';
 import type { Edits } from '../rewrite.ts';
-import type { Backend, BackendView, Pair, ScanRange } from './backend.ts';
+import {
+  type Backend,
+  type BackendView,
+  type Layering,
+  layeringOf,
+  type Pair,
+  type ScanRange,
+} from './backend.ts';
 import { Changes } from './changes.ts';
 
 export class Overlay implements Backend {
@@ -34,7 +41,12 @@ export class Overlay implements Backend {
     return this.#changes.edits();
   }
 
-  *scan(bucket: string, range: ScanRange = {}): Generator<Pair, void> {
-    yield* this.#changes.over(this.#base.scan(bucket, range), bucket, range);
+  layering(bucket: string): Layering {
+    const { stored, changedKeys } = layeringOf(this.#base, bucket);
+    return { stored, changedKeys: [...changedKeys, ...(this.#changes.rowsOf(bucket)?.keys() ?? [])] };
+  }
+
+  scan(bucket: string, range: ScanRange = {}): Iterable<Pair> {
+    return this.#changes.over(this.#base.scan(bucket, range), bucket, range);
   }
 }

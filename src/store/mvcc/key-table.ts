@@ -65,10 +65,10 @@ export class KeyTable {
   }
 
   /** Like {@link find}, for the current key of another table. */
-  findSame({ words, at }: KeyTable): void {
+  findSame({ words, at }: KeyTable, canCreate = true): boolean {
     this.#batch[UNPREPARED + HASH_1] = words[at]!;
     this.#batch[UNPREPARED + HASH_2] = words[at + 1]!;
-    this.#findHashed(UNPREPARED, true);
+    return this.#findHashed(UNPREPARED, canCreate);
   }
 
   /**
