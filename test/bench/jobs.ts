@@ -48,6 +48,8 @@ const UNTIL_READY = `mkfifo "$0"; "$@" 2>"$0" & pid=$!
 grep -q 'ready to serve client requests' "$0"; found=$?
 kill -KILL "$pid"; wait; exit "$found"`;
 
+const THREE = ['a', 'b', 'c'];
+const THREE_MEMBERS = `--initial-cluster=${THREE.map((name) => `${name}=http://${name}:2380`).join()}`;
 const BUMP = ['--bump-revision=1000000000', '--mark-compacted'];
 
 /** The goals of the core commands for each database. */
@@ -193,9 +195,7 @@ export function jobs(places: Places): Record<'core' | 'others' | 'growth', Job[]
     ];
     const start = theirs('3.6', 'etcd', ...memberFlags, ...urls, ...QUICK);
     const read = theirs('3.6', 'etcdctl', `--endpoints=${clientUrl}`, 'get', 'key');
-    const [restoreLine, startLine, readLine] = [restoring, start, read].map(({ file, args }) =>
-      [file, ...args].map((word) => `'${word.replaceAll("'", "'\\''")}'`).join(' '),
-    );
+    const [restoreLine, startLine, readLine] = [restoring, start, read].map(toShellLine);
     const script = `${restoreLine} && mkfifo "$0" || exit
 ${startLine} 2>"$0" & pid=$!
 exec 3<"$0"; grep -q 'serving client traffic' <&3; cat <&3 >/dev/null &
@@ -205,6 +205,15 @@ kill -KILL "$pid"; wait; exit "$status"`;
       { label: `${restoring.label}, etcd, get`, file: 'sh', args: ['-c', script, join(scratch, 'log')] },
       withScratch,
     );
+  };
+
+  const restoreOne = (name: string): BenchCommand => {
+    const flags = [
+      `--name=${name}`,
+      `--data-dir=${target}-${name}`,
+      `--initial-advertise-peer-urls=http://${name}:2380`,
+    ];
+    return theirs('3.6', 'etcdutl', 'snapshot', 'restore', backup, THREE_MEMBERS, ...flags, ...BUMP);
   };
 
   const coreJob = (
@@ -242,6 +251,23 @@ kill -KILL "$pid"; wait; exit "$status"`;
       targetBytes: 160 * MB,
     },
     {
+      name: 'restore of three members (theirs: three runs of etcdutl 3.6)',
+      ours: fresh(
+        ours('restore of three', 'restore', backup, '--all-members', target, THREE_MEMBERS),
+        withScratch,
+      ),
+      theirs: fresh(
+        {
+          label: 'etcdutl 3.6, three times',
+          file: 'sh',
+          args: ['-c', THREE.map(restoreOne).map(toShellLine).join(' && ')],
+        },
+        withScratch,
+      ),
+      target: 0.5,
+      targetBytes: 200 * MB,
+    },
+    {
       name: 'backup to first read (theirs: etcdutl 3.6; the peak includes etcd)',
       ours: untilFirstRead(ours('first read', ...bumped)),
       theirs: untilFirstRead(theirs('3.6', 'etcdutl', ...bumped)),
@@ -262,7 +288,9 @@ kill -KILL "$pid"; wait; exit "$status"`;
   const du = reading(ours('du', 'du', backup));
   const growth = [
     digest,
-    ...core.map((job) => job.ours).filter(({ label }) => !/^(?:status|first read|restore with)/.test(label)),
+    ...core
+      .map((job) => job.ours)
+      .filter(({ label }) => !/^(?:status|first read|restore with|restore of)/.test(label)),
     du,
     report,
     onDamaged(1, 'recover -o with one zeroed leaf', 'recover', '-o', rescued),
@@ -376,4 +404,8 @@ function heldRevision({ file, args }: BenchCommand): number {
     revision: number;
   };
   return Math.round(revision * 0.87);
+}
+
+function toShellLine({ file, args }: BenchCommand): string {
+  return [file, ...args].map((word) => `'${word.replaceAll("'", "'\\''")}'`).join(' ');
 }

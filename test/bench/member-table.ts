@@ -1,4 +1,5 @@
 /** The table `member`: the commands of a disaster on a member that was written as Kubernetes writes, in CPU seconds. */
+import { execFileSync } from 'node:child_process';
 import { cpSync, existsSync, mkdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { program } from '../oracle/cache.ts';
@@ -29,6 +30,8 @@ interface TableOptions {
 interface Target {
   factor: number;
   of: string;
+  /** Compares the wall time instead, for a job that uses both cores. */
+  isWall?: boolean;
 }
 
 /** A command for the build in a checkout, or the names of the rows whose sum it is. */
@@ -54,6 +57,8 @@ function commandsOf({ scratch }: MemberPlaces, { setCache }: TableOptions) {
       rmSync(out, { recursive: true, force: true });
       mkdirSync(out);
       if (copied !== undefined) cpSync(copied, copy, { recursive: true });
+      // The first sync of the command would otherwise write the whole copy.
+      execFileSync('sync', ['--file-system', out]);
       for (const path of reads) setCache(path);
     },
   });
@@ -145,7 +150,7 @@ function rowsOf(places: MemberPlaces, options: TableOptions, single: string): Ro
     {
       name: MIGRATE,
       command: (root) => prepared(etcdkit(root, migrate), [copy], single),
-      target: { factor: 2, of: ETCDUTL },
+      target: { factor: 1.2, of: ETCDUTL, isWall: true },
     },
   ];
 }
@@ -197,8 +202,8 @@ function lineOf({ name, target }: Row, results: Results): string {
   const floor = results.get(FLOOR)!.at(-1);
   const reference =
     target && ({ [FLOOR]: floor, [BASELINE]: baseline }[target.of] ?? results.get(target.of)?.[0]);
-  const ratioTo = (other?: Measurement): string =>
-    other ? (ours.cpuSeconds / other.cpuSeconds).toFixed(2) : '';
+  const ratioTo = (other?: Measurement, time: 'cpuSeconds' | 'wallSeconds' = 'cpuSeconds'): string =>
+    other ? (ours[time] / other[time]).toFixed(2) : '';
   const peakOf = (one?: Measurement): string => (one?.peakBytes ? (one.peakBytes / 1e6).toFixed(0) : '');
   const cells = [
     name,
@@ -208,8 +213,8 @@ function lineOf({ name, target }: Row, results: Results): string {
     ratioTo(floor),
     baseline?.cpuSeconds.toFixed(1) ?? '',
     peakOf(baseline),
-    ratioTo(reference),
-    target ? `≤ ${target.factor} × ${target.of}` : '',
+    ratioTo(reference, target?.isWall ? 'wallSeconds' : 'cpuSeconds'),
+    target ? `≤ ${target.factor} × ${target.of}${target.isWall ? ', in wall time' : ''}` : '',
   ];
   return `| ${cells.join(' | ')} |`;
 }
