@@ -4,6 +4,8 @@
  * The worker can only confirm that the history is intact. If it does not, for whatever reason, the check is repeated on
  * the main thread. Results and errors are therefore the same with any number of cores.
  */
+import type { FileSource } from '../base/fs/source.ts';
+import { once } from '../base/work/once.ts';
 import { nextTurn } from '../base/work/pacer.ts';
 import { spawnWorker } from '../base/work/program.ts';
 import { isWorthWorker, type PendingJob, startJob, untilCoreIsFree } from '../base/work/worker-job.ts';
@@ -11,24 +13,47 @@ import { CorruptError, UnsupportedError } from '../errors.ts';
 import { BoltFile } from '../format/bolt/file.ts';
 import type { Database } from '../store/database.ts';
 import { type CopiedRows, NO_TARGET, type PageObserver, type RewriteTarget } from '../store/rewrite.ts';
-import type { CheckedHistory } from './history-worker.ts';
+import type { CheckedHistory, WalkRequest } from './history-worker.ts';
 import { HistoryCheck, type CheckedRecords } from './history.ts';
 
-/** Rewrites `bolt` into `target`, and passes the leaves of bucket `key` to `history`. */
+/**
+ * Rewrites `bolt` into `target`, and passes the leaves of bucket `key` to `history`. With `awaitRows` it need not hash the
+ * rows, unless it edits them.
+ */
 export type ObservedRewrite = <Written>(
   bolt: BoltFile,
   history: PageObserver,
   target: RewriteTarget<Written>,
+  awaitRows?: () => Promise<CopiedRows>,
 ) => Promise<Written & CopiedRows>;
 
 const UNOBSERVED: PageObserver = { leaf() {}, lost() {} };
+
+/** A check of all pages and of the history in a worker. */
+export class WorkerCheck implements Disposable {
+  readonly #job: PendingJob<CheckedHistory>;
+
+  constructor(request: WalkRequest) {
+    this.#job = startJob(spawnWorker('history'), request);
+  }
+
+  /** Waits for the worker. Returns undefined unless it has found this very file intact. */
+  async confirm({ fingerprint }: FileSource): Promise<CheckedHistory | undefined> {
+    const checked = await this.#job.result.catch(() => undefined);
+    return checked?.fingerprint === fingerprint ? checked : undefined;
+  }
+
+  [Symbol.dispose](): void {
+    this.#job.cancel();
+  }
+}
 
 /**
  * Runs `rewrite` and checks the history of `database`, whose `bolt` must not have been walked yet. Throws the first
  * damage in the order of the walk. `onChecked` receives the summary of the check.
  */
 export async function rewriteCheckingHistory<Written>(
-  { bolt, path, source }: Database,
+  { bolt, path, source, trailer }: Database,
   target: RewriteTarget<Written>,
   rewrite: ObservedRewrite,
   onChecked?: (summary: CheckedRecords) => void,
@@ -44,27 +69,31 @@ export async function rewriteCheckingHistory<Written>(
   };
   if (!isWorthWorker(source.size)) return onMainThread(bolt, target);
 
-  let job: PendingJob<CheckedHistory> | undefined;
+  let check: WorkerCheck | undefined;
   let isOver = false;
-  const start = (): PendingJob<CheckedHistory> => (job ??= startJob(spawnWorker('history'), path));
-  const confirm = async (): Promise<void> => {
-    const checked = await start().result.catch(() => undefined);
-    if (checked?.fingerprint !== source.fingerprint) await onMainThread(new BoltFile(source), NO_TARGET);
-    else onChecked?.(checked);
-  };
-  // The SHA-256 of a backup gets a core first, because it can take longer than everything else.
+  // The SHA-256 of a backup gets a core first, because it can take longer than everything else. That leaves no time for a hash.
+  const skipsHash = trailer !== undefined;
+  const start = (): WorkerCheck => (check ??= new WorkerCheck({ path, skipsHash }));
+  const confirm = once(async (): Promise<CopiedRows> => {
+    const checked = await start().confirm(source);
+    if (!checked) return await onMainThread(new BoltFile(source), NO_TARGET);
+    onChecked?.(checked.summary);
+    return checked.rows;
+  });
   void nextTurn()
     .then(untilCoreIsFree)
     .then(() => isOver || start());
   try {
-    const written = await rewrite(bolt, UNOBSERVED, target).catch(async (error: unknown) => {
-      if (error instanceof CorruptError || error instanceof UnsupportedError) await confirm();
-      throw error;
-    });
+    const written = await rewrite(bolt, UNOBSERVED, target, skipsHash ? undefined : confirm).catch(
+      async (error: unknown) => {
+        if (error instanceof CorruptError || error instanceof UnsupportedError) await confirm();
+        throw error;
+      },
+    );
     await confirm();
     return written;
   } finally {
     isOver = true;
-    job?.cancel();
+    check?.[Symbol.dispose]();
   }
 }

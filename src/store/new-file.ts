@@ -18,10 +18,12 @@ import type { PageRun } from '../format/bolt/free-pages.ts';
 import type { Meta } from '../format/bolt/meta.ts';
 import { editBolt } from '../format/bolt/tx.ts';
 import {
+  assertSameRows,
   boltOutput,
   type CopiedRows,
   type Edits,
   HARDWARE_HINT,
+  readWritten,
   type RewriteTarget,
   verifyWrittenEqual,
 } from './rewrite.ts';
@@ -59,13 +61,16 @@ export function boltTarget(
     return {
       writer: output.writer,
       abandon: () => behind[Symbol.asyncDispose](),
-      async finish(copied, pacer) {
-        const written = await output.finish(copied, pacer);
+      async finish(awaitRows, pacer) {
+        const written = await output.finish(awaitRows, pacer);
         const sha256 = hasTrailer
           ? await startSha256({ path: file.path, length: written.sizeBytes }).result
           : undefined;
         if (sha256) writeTrailer(file, sha256, written.sizeBytes);
-        await verifyWritten(file, copied, pacer);
+        await whileSyncing(file, async (result) => {
+          const read = await readWritten(result, pacer);
+          assertSameRows(result.name, { read, written: await awaitRows() });
+        });
         await behind.end();
         return { ...written, sha256 };
       },

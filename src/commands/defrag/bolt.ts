@@ -85,8 +85,8 @@ async function replace(
   const attributes = isInPlace ? readFileAttributes(path) : { owner: readOwner(path), mode: PRIVATE_MODE };
   using staged = stageFile(context.disk, output, replacementOptions(context.disk, output, attributes));
   const target = boltTarget(staged.file, { hasTrailer: trailer !== undefined });
-  const written = await rewriteCheckingHistory(database, target, (bolt, history, output) =>
-    rewrite(checkedSource({ ...database, bolt }, history), undefined, output, pacer),
+  const written = await rewriteCheckingHistory(database, target, (bolt, history, output, awaitRows) =>
+    rewrite(checkedSource({ ...database, bolt }, history, awaitRows), undefined, output, pacer),
   );
   staged.seal();
   pacer.check();

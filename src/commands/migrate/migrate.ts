@@ -8,7 +8,6 @@
  */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { closing } from '../../base/closing.ts';
 import { isLockedByOther, isSegmentLocked, type Lock, lockedByEtcd } from '../../base/fs/lock.ts';
 import { readFileIdentity } from '../../base/fs/open-file-holders.ts';
 import { commit, type StagedFile, stagedList } from '../../base/fs/staging.ts';
@@ -34,7 +33,6 @@ import { missingCommitted, readWal, requireSegments, type WalReading } from '../
 import { engineAt } from '../../store/backend/engine-name.ts';
 import { openStoredRows } from '../../store/backend/stored-rows.ts';
 import { checkBucketsExist, openDatabase } from '../../store/database.ts';
-import { BOLT_DRY_RUN, rewrite } from '../../store/rewrite.ts';
 import { detectSchema } from '../../store/schema/migrate.ts';
 import type { SchemaState } from '../../store/schema/state.ts';
 import { compareMinor, formatMinor, type MinorVersion, traitsOf } from '../../store/versions.ts';
@@ -50,6 +48,7 @@ import type { Filled, RunOptions, Warned } from '../../ui/options.ts';
 import { step } from '../../base/text/step.ts';
 import { withVersionDoubt } from './doubt.ts';
 import { canEditInPlace, editInPlace, stageSegment, stageSnap } from './files.ts';
+import { PageCheck } from './page-check.ts';
 import { type MigrationPlan, parseTarget, planAll } from './plan.ts';
 
 /** The options of `migrate`. */
@@ -160,10 +159,12 @@ async function run(
     warnings: [],
     tookMs: 0,
   };
+  using pages = new PageCheck(paths.database);
   if (isUpToDate && !existsSync(paths.walDir)) {
-    await assertCopyable(paths.database, pacer);
+    await pages.assertIntact(pacer);
     result.warnings.push(`there is no WAL at ${paths.walDir}: only the database was checked`);
-  } else await migrateMember({ paths, schema, from, target, result, pacer, onCommit }, options, context);
+  } else
+    await migrateMember({ paths, schema, from, target, result, pages, pacer, onCommit }, options, context);
   return { ...result, tookMs: Math.round(performance.now() - began) };
 }
 
@@ -197,6 +198,7 @@ interface Job {
   from: MinorVersion;
   target: MinorVersion;
   result: MigrateResult;
+  pages: PageCheck;
   pacer: Pacer;
   /** Is called before the first write that can change the member's version. */
   onCommit: () => void;
@@ -229,7 +231,7 @@ async function migrateMember(job: Job, options: FilledOptions, context: Context)
     context.log.warn({ obstacle }, `etcd ${formatMinor(target)} will not start from the result`);
   const isInPlace = !options.dryRun && !plan.fix && canEditInPlace(paths.database);
   const isCopied = !options.dryRun && !isInPlace && plan.edits.size > 0;
-  if (!isCopied) await assertCopyable(paths.database, pacer);
+  if (!isCopied) await job.pages.assertIntact(pacer);
   if (options.dryRun) return;
   pacer.check();
   removeLeftovers(context.disk, paths);
@@ -256,12 +258,6 @@ function assertWalComplete({ wal, findings }: WalReading, walDir: string): void 
   const loss = torn?.message ?? missingCommitted(wal);
   if (loss !== undefined) throw new CorruptError('log.tail', loss, { where: { file: walDir } });
   findings.forEach(throwDamage);
-}
-
-/** Throws the damage that a copy of the database would find. */
-async function assertCopyable(path: string, pacer: Pacer): Promise<void> {
-  using database = closing(detectEngine(path).open(path));
-  await rewrite(database.source, undefined, BOLT_DRY_RUN, pacer);
 }
 
 /** Throws if database and WAL disagree. With `isForced` the disagreement becomes a note. */

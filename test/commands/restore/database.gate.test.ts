@@ -72,3 +72,20 @@ test('fails if a sync in the background fails, although all later ones succeed',
   await assert.rejects(defrag(path, { timeout: 1000, output }, context), failure);
   assert.equal(existsSync(output), false);
 });
+
+test('defrag verifies a large database with the hash of its worker', async (t) => {
+  const path = join(scratch(t), 'db');
+  writeFileSync(path, buildDatabase({ records: RECORDS }));
+  const run = (output: string | undefined, disk: Disk): ReturnType<typeof defrag> =>
+    defrag(path, { timeout: 1000, output, dryRun: output === undefined }, plainContext({ disk }));
+  assert.equal((await run(`${path}.good`, UNSYNCED)).hash, (await run(undefined, UNSYNCED)).hash);
+  const write: Disk['write'] = (fd, bytes, position) => {
+    const changed = Buffer.from(bytes);
+    if (changed.includes(VALUE)) changed.write('w', changed.indexOf(VALUE));
+    UNSYNCED.write(fd, changed, position);
+  };
+  await assert.rejects(run(`${path}.bad`, { ...UNSYNCED, write }), { code: 'defrag.failed' });
+  writeFileSync(path, buildDatabase({ records: RECORDS.toSpliced(2000, 1) }));
+  await assert.rejects(run(`${path}.bad`, UNSYNCED), { code: 'mvcc.gap' });
+  assert.equal(existsSync(`${path}.bad`), false);
+});
