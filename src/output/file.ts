@@ -80,8 +80,7 @@ export class OutputFile {
     async function* chunks(): AsyncGenerator<Uint8Array> {
       for await (const chunk of plain) {
         hash.update(chunk);
-        // The compressor keeps a chunk after the reader has reused its buffer.
-        yield Buffer.from(chunk);
+        yield chunk;
       }
     }
     await deliver(

@@ -9,7 +9,6 @@ import { rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { onDispose } from '../../base/closing.ts';
-import { ScratchFile } from '../../base/fs/scratch-file.ts';
 import { MORE_ROOM_HINT } from '../../base/fs/temporary-directory.ts';
 import { argument, sh } from '../../base/text/shell.ts';
 import { Pacer } from '../../base/work/pacer.ts';
@@ -28,10 +27,10 @@ import { type BackupName, describeFall, formatBackupName, parseBackupName } from
 import type { Context } from '../../context.ts';
 import { childPath } from '../../input/folder-entry.ts';
 import { readFolder } from '../../input/folder.ts';
-import { isS3Url } from '../../input/s3/url.ts';
 import { ScratchDirectory } from '../../input/scratch-directory.ts';
 import { EMPTY_STORE_REVISION } from '../../store/mvcc/newest-revision.ts';
 import { createFile, outputTo } from '../../store/new-file.ts';
+import { ArrivingFile } from './arriving-file.ts';
 import { type BackupDestination, openDestination } from './destination.ts';
 import {
   chooseMembers,
@@ -40,7 +39,7 @@ import {
   withMember,
 } from '../../client/member-choice.ts';
 import { listMissingPaths, readIncludedFiles } from './included.ts';
-import { packBackup } from './packing.ts';
+import { type PackOptions, Packer } from './packing.ts';
 import { planRetention } from './retention.ts';
 import type { ConnectionOptions } from '../../ui/connection-flags.ts';
 import { flagText } from '../../ui/flags.ts';
@@ -97,9 +96,10 @@ export interface BackupResult {
 }
 
 interface Fetched extends BackupName {
-  path: string;
+  file: ArrivingFile;
   endpoint: string;
-  sizeBytes: number;
+  /** The running compression, which the receiver must dispose of. */
+  packing: Packer;
   /** The first finding of the check, if it is not a note. */
   damage: Finding | undefined;
   kubernetes: KubeNeeds | undefined;
@@ -128,8 +128,10 @@ export async function backup(
   const root = new Root(readHostOptions(options, context.environment).root);
   const included = readIncludedFiles(include, root);
   const began = performance.now();
-  context.expectPhases?.(isS3Url(folder) ? 4 : 3);
-  const encryption = encryptTo.length > 0 ? await startEncryption(encryptTo) : undefined;
+  context.expectPhases?.(5);
+  const isEncrypted = encryptTo.length > 0;
+  // An invalid key fails before any work.
+  if (isEncrypted) await startEncryption(encryptTo);
   const destination = await openDestination(folder, context);
   const { entries, isMember } = await readFolder(folder, context);
   if (isMember)
@@ -140,15 +142,19 @@ export async function backup(
   const scratch = new ScratchDirectory(folder);
   using _ = onDispose(() => scratch.remove());
   const warnings: string[] = [];
-  const fetched = await fetchFromAny(server, { directory: scratch.path, warnings }, context);
+  const fetched = await fetchFromAny(
+    server,
+    { directory: scratch.path, warnings, encryptTo, included },
+    context,
+  );
   const { endpoint, clusterId, revision, keyCount, damage } = fetched;
-  const packed = new ScratchFile(context.disk);
-  using __ = onDispose(() => packed.discard());
-  const createCheck = await packBackup(fetched, { packed, encryption, included }, context);
+  await using packing = fetched.packing;
+  const createCheck = await packing.finish();
+  const { packed } = packing;
   const isUnchecked = damage !== undefined && leavesUnchecked(damage);
   const suffix = damage ? (isUnchecked ? '.unchecked' : '.damaged') : '';
   const encrypted = included.size > 0 ? '.tar.gz.age' : '.db.gz.age';
-  const name = formatBackupName(fetched, encryption ? encrypted : '.db.gz') + suffix;
+  const name = formatBackupName(fetched, isEncrypted ? encrypted : '.db.gz') + suffix;
   const path = childPath(folder, name);
   await destination.store(name, packed, createCheck(path));
 
@@ -161,7 +167,7 @@ export async function backup(
       hint: step('', sh`etcdkit verify ${argument(path)}`),
     });
   }
-  if (exceedsRatio({ unpackedBytes: fetched.sizeBytes, packedBytes: packed.size }))
+  if (exceedsRatio({ unpackedBytes: fetched.file.size, packedBytes: packed.size }))
     warnings.push('the backup exceeds the limit on the compression ratio: unpack it with gunzip to use it');
   if (good.length === 1 && entries.some((entry) => isOfOtherCluster(entry.name, clusterId)))
     warnings.push(
@@ -219,7 +225,7 @@ const isOfOtherCluster = (name: string, clusterId: bigint): boolean =>
 /** Tries the healthy members in order. Returns a damaged backup only if none has a good one. */
 async function fetchFromAny(
   options: EndpointOptions,
-  { directory, warnings }: { directory: string; warnings: string[] },
+  { directory, warnings, ...form }: PackOptions & { directory: string; warnings: string[] },
   context: Context,
 ): Promise<Fetched> {
   const { members, errors } = await chooseMembers(options, context);
@@ -227,9 +233,10 @@ async function fetchFromAny(
   for (const [index, member] of members.entries()) {
     const { endpoint, alarms } = member;
     const path = join(directory, `backup ${index}`);
-    const fetched = await fetchFrom(options, { member, path }, context).catch(failureOfMember);
+    const fetched = await fetchFrom(options, { member, path, form }, context).catch(failureOfMember);
     if (fetched instanceof ToolError) errors.push(fetched);
     else if (fetched.damage) {
+      await fetched.packing[Symbol.asyncDispose]();
       damaged ??= fetched;
       warnings.push(`the backup of ${endpoint} fails its check: ${fetched.damage.message}`);
     } else {
@@ -237,44 +244,65 @@ async function fetchFromAny(
       warnings.push(...alarms.map((alarm) => `${endpoint} reports ${alarm}`));
       return fetched;
     }
-    if (damaged?.path !== path) rmSync(path, { force: true });
+    if (damaged?.file.path !== path) rmSync(path, { force: true });
   }
-  if (damaged) return damaged;
+  if (damaged)
+    return { ...damaged, packing: new Packer(damaged.file, { ...form, timeMs: damaged.timeMs }, context) };
   const [first] = errors as [ToolError];
   const message = `cannot take a backup: ${errors.map((error) => error.message).join('; ')}`;
   throw new ToolError(first.code, message, { hint: hintSteps(first), cause: first });
 }
 
+/** Receives and verifies the backup of one member, and packs it meanwhile. */
 async function fetchFrom(
   server: EndpointOptions,
-  { member, path }: { member: HealthyMember; path: string },
-  { disk, signal, progress }: Context,
+  { member, path, form }: { member: HealthyMember; path: string; form: PackOptions },
+  context: Context,
 ): Promise<Fetched> {
+  const { disk, signal, progress } = context;
   const { endpoint, clusterId } = member;
+  const file = new ArrivingFile(path);
   let timeMs = 0;
+  let packing: Packer | undefined;
   const pacer = new Pacer({ signal, progress: progress?.('fetching') });
-  const { sizeBytes } = await createFile(disk, path, (file) =>
-    withMember(server, member, signal, (client) => {
-      // The names of overlapping jobs keep the order of their revisions only if the time is that of this request.
-      timeMs = Date.now();
-      return streamBackup(client, outputTo(file), pacer);
-    }),
-  ).catch((error: unknown) => {
-    if (!(error instanceof ToolError) || error.code !== 'io.no-space') throw error;
-    throw new ToolError(error.code, `no space is left in ${tmpdir()} for the backup`, {
-      hint: MORE_ROOM_HINT,
-    });
-  });
+  try {
+    await createFile(disk, path, (created) =>
+      withMember(server, member, signal, (client) => {
+        // The names of overlapping jobs keep the order of their revisions only if the time is that of this request.
+        timeMs = Date.now();
+        packing = new Packer(file, { ...form, timeMs }, context);
+        return streamBackup(client, file.observe(outputTo(created)), pacer);
+      }),
+    ).catch(explainFullScratch);
+    file.end();
+    const facts = await verifyFetched(path, member, context);
+    return { ...facts, file, packing: packing!, endpoint, timeMs, clusterId };
+  } catch (error) {
+    await packing?.[Symbol.asyncDispose]();
+    throw error;
+  }
+}
+
+function explainFullScratch(error: unknown): never {
+  if (!(error instanceof ToolError) || error.code !== 'io.no-space') throw error;
+  throw new ToolError(error.code, `no space is left in ${tmpdir()} for the backup`, { hint: MORE_ROOM_HINT });
+}
+
+async function verifyFetched(
+  path: string,
+  member: HealthyMember,
+  { signal, progress }: Context,
+): Promise<Pick<Fetched, 'revision' | 'keyCount' | 'damage' | 'kubernetes'>> {
   const report = await verify(path, { isStrict: true, signal, progress: progress?.('verifying') });
   assertAccessible(report);
   const damage = report.findings.find(countsAsDamage);
   const { revision = member.revision, keys: keyCount = 0, kubernetes } = report.facts;
   // A gRPC proxy can send each request of one connection to another member.
   if (!damage && revision < member.revision && member.revision > EMPTY_STORE_REVISION) {
-    const message = `${endpoint} sent revision ${revision}, but its cluster has reached ${member.revision}`;
+    const message = `${member.endpoint} sent revision ${revision}, but its cluster has reached ${member.revision}`;
     throw new ToolError('backup.unhealthy', message);
   }
-  return { path, endpoint, timeMs, clusterId, revision, keyCount, sizeBytes, damage, kubernetes };
+  return { revision, keyCount, damage, kubernetes };
 }
 
 /** Removes files until one removal fails. */

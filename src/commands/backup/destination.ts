@@ -2,7 +2,6 @@
 import { dirname, resolve } from 'node:path';
 import { type Extent, extentChunks } from '../../base/fs/chunks.ts';
 import { isDirectory, listNames } from '../../base/fs/directory.ts';
-import { openFile } from '../../base/fs/source.ts';
 import { stageFile } from '../../base/fs/staging.ts';
 import { isTemporaryName, withFinalNames } from '../../base/fs/temporary-name.ts';
 import { argument, sh } from '../../base/text/shell.ts';
@@ -12,6 +11,7 @@ import { childPath } from '../../input/folder-entry.ts';
 import { assertNoOtherCloud, GATEWAY_HINT, isS3Url } from '../../input/s3/url.ts';
 import { assertOutputName } from '../../output/name.ts';
 import { NAME_START } from '../../input/backup-name.ts';
+import { whileSyncing } from '../../store/new-file.ts';
 import { step } from '../../base/text/step.ts';
 
 const FILE_MODE = 0o600;
@@ -54,7 +54,7 @@ export async function openDestination(path: string, context: Context): Promise<B
   return inDirectory(path, context);
 }
 
-function inDirectory(directory: string, { disk, signal }: Context): BackupDestination {
+function inDirectory(directory: string, { disk, signal, progress }: Context): BackupDestination {
   const unless = (code: 'io.not-found' | 'io.exists', run: () => void): void => {
     try {
       run();
@@ -75,13 +75,13 @@ function inDirectory(directory: string, { disk, signal }: Context): BackupDestin
       create(resolve(directory));
       using staged = stageFile(disk, childPath(directory, name), { mode: FILE_MODE });
       let size = 0;
-      for await (const chunk of extentChunks(content, { signal })) {
+      for await (const chunk of extentChunks(content, { signal, progress: progress?.('storing') })) {
         staged.write(chunk, size);
         size += chunk.length;
       }
-      staged.seal();
-      using stored = openFile(staged.temporary);
-      await check(extentChunks(stored, { signal }));
+      await whileSyncing(staged.file, (stored) =>
+        check(extentChunks(stored, { signal, progress: progress?.('reading back') })),
+      );
       staged.commitNew();
     },
     remove,

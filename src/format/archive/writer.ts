@@ -2,27 +2,20 @@
  * The entry point for writing `.tar`, `.tar.gz` and `.gz`. Times, owners, modes and the gzip header are fixed, so the
  * same files produce the same bytes.
  */
-import { pipeline as startPipeline } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
-import { createGzip } from 'node:zlib';
 import { pack, type Pack } from 'tar-stream';
+import { gzipChunks } from './gzip.ts';
 
 /** 1980-01-01, the oldest time that all archivers accept. */
 const TIME = new Date(315_532_800_000);
 const FILE_MODE = 0o600;
 const DIRECTORY_MODE = 0o700;
-const CHUNK_SIZE = 256 << 10;
-/**
- * Level 4 compresses 62 MB of Kubernetes objects to 16.2 MB in 0.59 s. The default level 6 needs 0.83 s to reach 15.5
- * MB.
- */
-const GZIP_LEVEL = 4;
 
 /** A file to archive. Directory entries are derived from the names. */
 export interface ArchiveFile {
   name: string;
   sizeBytes: number;
-  /** Yields exactly `sizeBytes` bytes. Chunks must not share a buffer, because the consumer may keep them. */
+  /** Yields exactly `sizeBytes` bytes. Except for `db.gz`, chunks must not share a buffer, because tar keeps them. */
   chunks: () => AsyncIterable<Uint8Array>;
 }
 
@@ -42,16 +35,7 @@ export async function writeArchive(
   write: Write,
 ): Promise<void> {
   const bytes = format === 'db.gz' ? files[0]!.chunks() : tarChunks(files);
-  const drain = async (source: AsyncIterable<Uint8Array>): Promise<void> => {
-    for await (const chunk of source) await write(chunk);
-  };
-  if (format === 'tar') return drain(bytes);
-  await pipeline(bytes, createGzip({ level: GZIP_LEVEL, chunkSize: CHUNK_SIZE }), drain);
-}
-
-/** Yields the chunks as gzip, and rethrows their error. They must not share a buffer. */
-export function gzipChunks(chunks: AsyncIterable<Uint8Array>): AsyncIterable<Uint8Array> {
-  return startPipeline(chunks, createGzip({ level: GZIP_LEVEL, chunkSize: CHUNK_SIZE }), () => {});
+  for await (const chunk of format === 'tar' ? bytes : gzipChunks(bytes)) await write(chunk);
 }
 
 /** Yields the files as tar. */

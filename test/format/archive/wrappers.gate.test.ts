@@ -76,6 +76,22 @@ test('yields every chunk of age before a damaged one', async () => {
   assert.equal(size, 6 << 16);
 });
 
+test('decrypts age of every length around a chunk, and rejects a cut or an addition there', async () => {
+  for (const sizeBytes of [0, 1, (1 << 16) - 1, 1 << 16, (1 << 16) + 1, 2 << 16]) {
+    const { encrypt, identity } = await startEncryption([]);
+    const content = Buffer.alloc(sizeBytes, 'content');
+    const file = await buffer(encrypt(Readable.from([content])));
+    const archive = { identities: [identity], corrupt: () => new CorruptError('bundle.age', 'damaged') };
+    const decrypt = (bytes: Buffer): Promise<Buffer> =>
+      buffer(decryptAge(new ChunkReader(Readable.from([bytes])), archive as never));
+    assert.ok((await decrypt(file)).equals(content));
+    const lastSize = (sizeBytes === 0 ? 0 : ((sizeBytes - 1) % (1 << 16)) + 1) + 16;
+    for (const cutSize of [1, lastSize, lastSize + 1])
+      await assert.rejects(decrypt(file.subarray(0, -cutSize)), CorruptError);
+    await assert.rejects(decrypt(Buffer.concat([file, Buffer.alloc(16)])), CorruptError);
+  }
+});
+
 test('reads several frames of zstd, and skips skippable ones', async () => {
   const skippable = Buffer.from('502a4d1803000000010203', 'hex');
   const { parts } = await read(Buffer.concat([skippable, ZSTD, skippable, ZSTD]));
