@@ -2,8 +2,8 @@
  * The only import of the YAML library. It follows the specification, but etcd, kubectl, the kubelet and k3s read their
  * files with go-yaml v2, which has other rules for white space and numbers. Reading and writing both follow those rules.
  */
-import { CST, Lexer, parse, type ScalarTag, stringify, type Tags, type YAMLError } from 'yaml';
-import { type JsonObject, stringifyJson } from './proto/json-ids.ts';
+import { CST, Document, Lexer, parse, type ScalarTag, stringify, type Tags, type YAMLError } from 'yaml';
+import { type JsonObject, type JsonValue, stringifyJson } from './proto/json-ids.ts';
 
 export { parse as parseYaml } from 'yaml';
 
@@ -164,8 +164,8 @@ function toFlowStyle(value: string | JsonObject): string {
   return stringifyJson(value).replaceAll(UNESCAPED, escape);
 }
 
-/** Prints an object in the layout of kubectl. go-yaml and parsers of YAML 1.1 and 1.2 read the same values from it. */
-export function toYaml(object: JsonObject): string {
+/** Like {@link toYaml}, with the library alone. It takes ten times as long. */
+export function toYamlByLibrary(object: JsonObject): string {
   try {
     return stringify(object, WRITE_OPTIONS);
   } catch (error) {
@@ -173,4 +173,108 @@ export function toYaml(object: JsonObject): string {
     // The library overflows the stack at several hundred levels, which a custom resource may have.
     return `${toFlowStyle(object)}\n`;
   }
+}
+
+/** A text in which no character has a meaning in YAML. Only the text as a whole can have one, such as `true`. */
+const SIMPLE_TEXT = /^[\w/](?:[\w./=@+,()-]| (?=[\w(/])|:(?=[\w/]))*$/;
+const SIMPLE_LENGTH_MAX = 1 << 16;
+/** A key whose form depends on its place: a marker of documents, or one that may be too long for a line. */
+const IRREGULAR_KEY = /^(?:%|---|\.\.\.)|^.{150}|[\n\r\u2028\u2029]/;
+const DEPTH_MAX = 100;
+const KNOWN_COUNT_MAX = 4096;
+const KNOWN_LENGTH_MAX = 256;
+
+let nonTextTests: RegExp[] | undefined;
+
+/** Returns whether a parser would read the text as another type, if it had no quotes. */
+function looksLikeOtherType(text: string): boolean {
+  if (!nonTextTests) {
+    const { tags, compat } = new Document(null, WRITE_OPTIONS).schema;
+    nonTextTests = [...tags, ...(compat ?? [])].flatMap((tag) => (tag.default && tag.test ? [tag.test] : []));
+  }
+  return nonTextTests.some((test) => test.test(text)) || GO_NUMBER.test(text.replaceAll('_', ''));
+}
+
+/** Returns a printer of strings, which leaves all but the simple ones to `printByLibrary`, and remembers short ones. */
+function textPrinter(printByLibrary: (text: string) => string): (text: string) => string {
+  const known = new Map<string, string>();
+  const print = (text: string): string => {
+    if (text.length > SIMPLE_LENGTH_MAX || !SIMPLE_TEXT.test(text)) return printByLibrary(text);
+    return looksLikeOtherType(text) ? `"${text}"` : text;
+  };
+  return (text) => {
+    if (text.length > KNOWN_LENGTH_MAX) return print(text);
+    let printed = known.get(text);
+    if (printed !== undefined) return printed;
+    if (known.size === KNOWN_COUNT_MAX) known.clear();
+    known.set(text, (printed = print(text)));
+    return printed;
+  };
+}
+
+/** Returns a scalar as it stands after a key of the top level. */
+const printScalarByLibrary = (value: JsonValue): string =>
+  stringify({ k: value }, WRITE_OPTIONS).slice('k: '.length, -1);
+
+const printText = textPrinter(printScalarByLibrary);
+const printKey = textPrinter((key) => stringify({ [key]: 0 }, WRITE_OPTIONS).slice(0, -': 0\n'.length));
+
+/** Lays out maps and lists. The library spends most of its time on a tree of nodes, which this avoids. */
+class BlockWriter {
+  text = '';
+  /** Whether the object has a part that only the library can lay out. */
+  isIrregular = false;
+
+  /** Appends a map or a list that has items. Its first line begins with `start`, and the others with `margin`. */
+  collection(value: JsonObject | JsonValue[], start: string, margin: string): void {
+    this.isIrregular ||= margin.length > 2 * DEPTH_MAX;
+    if (this.isIrregular) return;
+    let lead = start;
+    if (Array.isArray(value))
+      for (const item of value) {
+        if (hasItems(item)) this.collection(item, `${lead}- `, `${margin}  `);
+        else this.text += `${lead}- ${printLeaf(item, margin)}\n`;
+        lead = margin;
+      }
+    else
+      for (const key of Object.keys(value).sort()) {
+        if (value[key] === undefined) continue;
+        this.#pair(key, value[key], lead, margin);
+        lead = margin;
+      }
+  }
+
+  #pair(key: string, value: JsonValue, lead: string, margin: string): void {
+    this.isIrregular ||= IRREGULAR_KEY.test(key);
+    this.text += `${lead}${printKey(key)}:`;
+    if (hasItems(value)) {
+      const inner = Array.isArray(value) ? margin : `${margin}  `;
+      this.collection(value, `\n${inner}`, inner);
+    } else this.text += ` ${printLeaf(value, margin)}\n`;
+  }
+}
+
+function hasItems(value: JsonValue): value is JsonObject | JsonValue[] {
+  if (typeof value !== 'object' || value === null) return false;
+  if (Array.isArray(value)) return value.length > 0;
+  for (const key in value) if (value[key] !== undefined) return true;
+  return false;
+}
+
+/** Prints a scalar or an empty collection, after a key or a dash that stands at `margin`. */
+function printLeaf(value: JsonValue, margin: string): string {
+  if (typeof value === 'string') {
+    const printed = printText(value);
+    return printed.includes('\n') ? printed.replaceAll('\n  ', `\n  ${margin}`) : printed;
+  }
+  if (typeof value === 'object' && value !== null) return Array.isArray(value) ? '[]' : '{}';
+  const isSimple = typeof value !== 'number' || (Number.isSafeInteger(value) && !Object.is(value, -0));
+  return isSimple ? String(value) : printScalarByLibrary(value);
+}
+
+/** Prints an object in the layout of kubectl. go-yaml and parsers of YAML 1.1 and 1.2 read the same values from it. */
+export function toYaml(object: JsonObject): string {
+  const writer = new BlockWriter();
+  writer.collection(object, '', '');
+  return writer.isIrregular || writer.text === '' ? toYamlByLibrary(object) : writer.text;
 }

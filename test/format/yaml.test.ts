@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { toIndentedJson } from '../../src/format/kube/json.ts';
 import { type JsonObject, parseJson } from '../../src/format/proto/json-ids.ts';
-import { parseGoYaml, parseYaml, toYaml } from '../../src/format/yaml.ts';
+import { parseGoYaml, parseYaml, toYaml, toYamlByLibrary } from '../../src/format/yaml.ts';
 import { manifestSamples } from '../support/manifest-samples.ts';
 import { ACCEPTED_YAML, REJECTED_YAML } from '../support/yaml-samples.ts';
 
@@ -38,6 +38,16 @@ test('writes manifests from which YAML 1.1 and 1.2 read the same values', () => 
       const back = parseYaml(text, { version, intAsBigInt: true }) as JsonObject;
       assert.equal(toIndentedJson(back), toIndentedJson(object), text);
     }
+  }
+});
+
+test('writes the same text as the library alone', () => {
+  for (const sample of manifestSamples(500)) {
+    // A value stays in the test if its use as a key leaves the whole object to the library.
+    const { z } = sample;
+    const nested = { a: [[z ?? null, [], {}], { b: { c: z, d: undefined }, e: { f: undefined } }], z };
+    for (const object of [sample, { in: [sample] }, nested])
+      assert.equal(toYaml(object), toYamlByLibrary(object));
   }
 });
 

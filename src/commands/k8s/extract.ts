@@ -121,7 +121,7 @@ async function writeManifests(job: Extraction, context: Context): Promise<K8sExt
     notice: context.notice,
   });
   const selectedCount = await writeSelected(job, writer, gone, context);
-  await writer.addPrerequisites();
+  await writer.finish();
   const referrers = await findReferrers(objects, writer.written, gone);
   const { written, leftOut, unreadable, unknownFields, definitions, prerequisiteCount, keptVolumes } = writer;
   const manifests = { output, fileCount: written.size, definitions, prerequisiteCount, keptVolumes };
@@ -156,13 +156,14 @@ async function writeSelected(
 ): Promise<number> {
   const repeated: string[] = [];
   let count = 0;
+  using _ = objects.pacer.step('writing the manifests');
   for (const stored of gone ? listGone(objects, gone) : objects.live()) {
-    if (objects.pacer.isDue()) await objects.pacer.yieldIfDue();
+    if (objects.pacer.isDue()) await objects.pacer.yieldIfDue(count, 0, 'objects');
     if (!selection.matchesKey(stored.place)) continue;
     const value = objects.decode(stored);
     if (value.object && !selection.matchesLabels(value.object)) continue;
     count++;
-    writer.add(stored, value);
+    await writer.add(stored, value);
     if (writer.written.has(stored.key) && gone?.get(stored.entry.key)?.isRepeated) repeated.push(stored.key);
   }
   if (repeated.length > 0)

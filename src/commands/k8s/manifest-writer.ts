@@ -30,6 +30,9 @@ export interface LeftOut {
   firstKey: string;
 }
 
+/** Number of manifests that are synced together. */
+const BATCH_LENGTH = 128;
+
 const VOLUME_LOSSES = { taken: 'has another claim now', deleted: 'is deleted with its claim' };
 
 interface WriterOptions {
@@ -57,6 +60,7 @@ export class ManifestWriter {
   readonly #options: WriterOptions;
   /** Paths of the objects that the manifests need. */
   readonly #needed = new Set<string>();
+  readonly #unwritten: Array<{ name: string; content: Uint8Array }> = [];
 
   constructor(objects: KubeObjects, staged: StagedDirectory, options: WriterOptions) {
     this.#objects = objects;
@@ -65,7 +69,7 @@ export class ManifestWriter {
   }
 
   /** Writes the manifest of a selected object, unless it should not be applied. */
-  add(stored: StoredObject, value: KubeValue): void {
+  async add(stored: StoredObject, value: KubeValue): Promise<void> {
     const { key, place, entry } = stored;
     const { gone, isApplyReady } = this.#options;
     if (gone?.get(entry.key)?.existsAgain) return this.#leaveOut(key, 'it exists again');
@@ -76,10 +80,11 @@ export class ManifestWriter {
       : undefined;
     if (reason === undefined) this.#write(stored, value);
     else this.#leaveOut(key, reason);
+    await this.#flush(BATCH_LENGTH);
   }
 
-  /** Writes the definitions, the retained volumes and the deleted namespaces that the manifests need. */
-  async addPrerequisites(): Promise<void> {
+  /** Writes the definitions, the retained volumes and the deleted namespaces that the manifests need, and the last batch. */
+  async finish(): Promise<void> {
     for (const path of this.#needed) {
       await this.#objects.pacer.yieldIfDue();
       const stored = this.#objects.find(path);
@@ -88,7 +93,13 @@ export class ManifestWriter {
         this.#options.notice?.(
           `the input has no definition of ${path.slice(DEFINITIONS_FOLDER.length)}; the cluster needs one`,
         );
+      await this.#flush(BATCH_LENGTH);
     }
+    await this.#flush(1);
+  }
+
+  async #flush(lengthMin: number): Promise<void> {
+    if (this.#unwritten.length >= lengthMin) await this.#staged.add(this.#unwritten.splice(0));
   }
 
   #leaveOut(key: string, reason: string): void {
@@ -107,7 +118,10 @@ export class ManifestWriter {
       ? applyReady(servedDefinition(object), place, { keepsVolume: keepsVolume || isKept })
       : servedObject(object, entry);
     const folder = PREREQUISITE_FOLDERS.get(place.kind);
-    this.#staged.add(`${folder ?? '.'}/${manifestName(place)}`, Buffer.from(toYaml(manifest)));
+    this.#unwritten.push({
+      name: `${folder ?? '.'}/${manifestName(place)}`,
+      content: Buffer.from(toYaml(manifest)),
+    });
     this.written.set(key, place);
     if (folder !== undefined) this.prerequisiteCount++;
     if (isManagedByHelm(object)) this.helmObjectCount++;

@@ -29,12 +29,21 @@ export async function serveObjects(
   options: K8sServeOptions & ItemOptions<K8sEndpoint>,
   context: Context,
 ): Promise<void> {
-  await readObjects(path, options, context, async (objects) => {
+  let isServing = false;
+  // The requests of a client have no progress line, which would draw over its output.
+  const progress: Context['progress'] = (...phase) => {
+    const sink = context.progress?.(...phase);
+    return (...report) => {
+      if (!isServing) sink?.(...report);
+    };
+  };
+  await readObjects(path, options, { ...context, progress }, async (objects) => {
     const { state } = objects;
     const api = new KubeApi(objects, await readCatalog(objects));
     const name = `etcdkit-${basename(state.path).replaceAll(/[^\w.-]/g, '_')}`;
     await using listener = await listenForApi(api, { name, disk: context.disk });
     state.settle();
+    isServing = true;
     const endpoint = {
       path: state.path,
       revision: state.revision,

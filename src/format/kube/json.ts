@@ -2,6 +2,7 @@
 import { type JsonObject, type JsonValue, stringifyJson } from '../proto/json-ids.ts';
 
 const INDENT = '    ';
+const SURROGATE = /[\ud800-\udfff]/;
 
 export function toIndentedJson(object: JsonObject): string {
   return `${indented(object, '')}\n`;
@@ -22,5 +23,7 @@ function indented(value: JsonValue, margin: string): string {
 /** Returns the keys in UTF-8 byte order, which is code point order. */
 function sortedKeys(object: JsonObject): string[] {
   const keys = Object.keys(object).filter((key) => object[key] !== undefined);
-  return keys.toSorted((a, b) => Buffer.compare(Buffer.from(a), Buffer.from(b)));
+  // Without surrogates, that is the order of JavaScript's strings.
+  if (!keys.some((key) => SURROGATE.test(key))) return keys.sort();
+  return keys.sort((a, b) => Buffer.compare(Buffer.from(a), Buffer.from(b)));
 }

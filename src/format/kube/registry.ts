@@ -27,6 +27,7 @@ export interface RegistryKey {
   name: string;
 }
 
+const FOLDER_RESOURCES = new Map(Object.entries(FOLDERS));
 const byName = new Map(RESOURCES.map((resource) => [resource.resource, resource]));
 const byGroupedName = new Map(
   RESOURCES.map((resource) => [`${resource.group}/${resource.resource}`, resource]),
@@ -34,6 +35,7 @@ const byGroupedName = new Map(
 
 /** Returns the common prefix of all keys for a value of the server's `--etcd-prefix`. */
 export function registryRoot(prefix: string): string {
+  if (prefix === REGISTRY_PREFIX) return `${REGISTRY_PREFIX}/`;
   const path = prefix.replaceAll(/^\/+|\/+$/g, '');
   return path === '' ? '/' : `/${path}/`;
 }
@@ -49,17 +51,17 @@ export function parseRegistryKey(
   const [folder = '', inner = ''] = parts;
   // Folders of built-in resources have no dots, except for two that are stored like custom resources.
   const isGrouped = folder.includes('.');
-  const hasTwo = isGrouped || Object.hasOwn(FOLDERS, `${folder}/${inner}`);
+  const hasTwo = isGrouped || FOLDER_RESOURCES.has(`${folder}/${inner}`);
   const names = parts.slice(hasTwo ? 2 : 1);
   const name = names.pop();
   if (name === undefined || names.length > 1) return undefined;
   // Damage can extend a key into its value. A control character lies between them, and no folder has one.
   if (/[^ -\uffff]/.test(key.slice(0, key.length - name.length))) return undefined;
-  return {
-    ...(isGrouped ? groupedResource(folder, inner) : ownResource(hasTwo ? `${folder}/${inner}` : folder)),
-    ...(names[0] === undefined ? {} : { namespace: names[0] }),
-    name,
-  };
+  const place = isGrouped
+    ? groupedPlace(folder, inner, name)
+    : ownPlace(hasTwo ? `${folder}/${inner}` : folder, name);
+  if (names[0] !== undefined) place.namespace = names[0];
+  return place;
 }
 
 /** Returns the shortest prefix below which the key names a built-in object. */
@@ -74,13 +76,13 @@ export function splitAtPrefix(key: string): { prefix: string; place: RegistryKey
   return undefined;
 }
 
-function ownResource(folder: string): Omit<RegistryKey, 'name'> {
-  const resource = Object.hasOwn(FOLDERS, folder) ? FOLDERS[folder]! : folder;
+function ownPlace(folder: string, name: string): RegistryKey {
+  const resource = FOLDER_RESOURCES.get(folder) ?? folder;
   const known = byName.get(resource);
-  return known ? { group: known.group, resource, kind: known.kind } : { resource };
+  return known ? { group: known.group, resource, kind: known.kind, name } : { resource, name };
 }
 
-function groupedResource(group: string, resource: string): Omit<RegistryKey, 'name'> {
+function groupedPlace(group: string, resource: string, name: string): RegistryKey {
   const known = byGroupedName.get(`${group}/${resource}`);
-  return known ? { group, resource, kind: known.kind } : { group, resource };
+  return known ? { group, resource, kind: known.kind, name } : { group, resource, name };
 }

@@ -91,9 +91,9 @@ function timeText(content: Uint8Array, decimals: 0 | 6): string | null {
   if (Number.isNaN(date.getTime())) {
     throw new CorruptError('proto.malformed', `${seconds} s since 1970 is not a valid time`);
   }
-  const [, year = '', rest = ''] = /^([+-]?\d+)(-.*)\.000Z$/.exec(date.toISOString())!;
+  const rest = date.toISOString().slice(-'-01-01T00:00:00.000Z'.length, -'.000Z'.length);
   const fraction = decimals === 0 ? '' : `.${String(((micros % 1e6) + 1e6) % 1e6).padStart(6, '0')}`;
-  return `${goYear(Number(year))}${rest}${fraction}Z`;
+  return `${goYear(date.getUTCFullYear())}${rest}${fraction}Z`;
 }
 
 /** Formats a year with at least four digits and no plus sign. */

@@ -47,7 +47,7 @@ export async function readKubeObjects<T>(
         `reading the objects under ${prefix}${prefix === '/kubernetes.io' ? OPENSHIFT_NOTE : ''}`,
         'routine',
       );
-    return await read(new KubeObjects(state, directory, prefix, pacer.withoutProgress()));
+    return await read(new KubeObjects(state, directory, prefix, pacer));
   });
 }
 

@@ -186,11 +186,13 @@ describe('a staged directory', () => {
   const folder = scratch({ after });
   const target = join(folder, 'out');
 
-  function write(disk: Disk): void {
+  async function write(disk: Disk): Promise<void> {
     const staged = stageDirectory(disk, target);
     try {
-      staged.add('a', Buffer.from('one'));
-      staged.add('b', Buffer.from('two'));
+      await staged.add([
+        { name: 'a', content: Buffer.from('one') },
+        { name: 'b', content: Buffer.from('two') },
+      ]);
       assert.ok(!readdirSync(folder).includes('out') || readdirSync(target).length === 0);
       staged.commit();
     } finally {
@@ -198,10 +200,10 @@ describe('a staged directory', () => {
     }
   }
 
-  test('appears complete, replaces an empty directory, and is private to its owner', () => {
+  test('appears complete, replaces an empty directory, and is private to its owner', async () => {
     for (const prepare of [() => {}, () => mkdirSync(target)]) {
       prepare();
-      write(faultyDisk(undefined));
+      await write(faultyDisk(undefined));
       assert.deepEqual(readdirSync(folder), ['out']);
       assert.equal(readFileSync(join(target, 'b'), 'utf8'), 'two');
       assert.deepEqual(
@@ -212,16 +214,16 @@ describe('a staged directory', () => {
     }
   });
 
-  test('is complete or absent after any failure', () => {
+  test('is complete or absent after any failure', async () => {
     let count = 0;
-    write(faultyDisk(undefined, { onCall: () => count++ }));
+    await write(faultyDisk(undefined, { onCall: () => count++ }));
     rmSync(target, { recursive: true });
     for (const kind of ['fail once', 'fill up'] as const) {
       let failures = 0;
       for (let at = 1; at <= count; at++) {
         const fault: Fault = { kind, at };
         try {
-          write(faultyDisk(fault));
+          await write(faultyDisk(fault));
         } catch {
           failures++;
         }

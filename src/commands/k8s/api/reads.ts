@@ -23,6 +23,10 @@ export interface ReadRequest {
 
 /** Number of objects that the warnings of one response name. */
 const WARNINGS_MAX = 10;
+/** Length of the encoded items that the first pass keeps. It holds a page of kubectl. */
+const KEPT_LENGTH_MAX = 16 << 20;
+/** Least length of a chunk of the response. */
+const CHUNK_LENGTH = 64 << 10;
 
 export function readOne(objects: KubeObjects, request: ReadRequest, name: string): ApiResponse {
   const { resource, wantsTable } = request;
@@ -40,13 +44,14 @@ export function readOne(objects: KubeObjects, request: ReadRequest, name: string
   const warning = describeFlaw(stored.key, value, resource.apiVersion);
   if (!value.object) return failureResponse('InternalError', warning!);
   const warnings = warning === undefined ? [] : [warning];
-  if (wantsTable) return { status: 200, warnings, body: encodeList(objects, request, { items: [stored] }) };
+  if (wantsTable)
+    return { status: 200, warnings, body: encodeList(objects, tableForm(request), { items: [stored] }) };
   return { ...jsonResponse(serve(stored, value.object)), warnings };
 }
 
 /**
  * Returns a page of a list. Warnings are headers, so a first pass selects the objects and finds the unreadable ones. The
- * second pass decodes each again as it is sent. Throws `usage` for an invalid selector.
+ * second pass sends them, and decodes those again that the first could not keep. Throws `usage` for an invalid selector.
  */
 export async function readList(objects: KubeObjects, request: ReadRequest): Promise<ApiResponse> {
   const { resource, query } = request;
@@ -59,6 +64,8 @@ export async function readList(objects: KubeObjects, request: ReadRequest): Prom
   const page: Page = { items: [] };
   const warnings: string[] = [];
   let warningCount = 0;
+  const form = request.wantsTable ? tableForm(request) : objectsForm(request);
+  let keptLength = 0;
   for (const stored of folder === undefined ? [] : objects.live(folder, folder + from)) {
     if (page.items.length >= limit) {
       page.next = Buffer.from(objects.path(stored).slice(folder!.length), 'latin1').toString('base64url');
@@ -67,13 +74,17 @@ export async function readList(objects: KubeObjects, request: ReadRequest): Prom
     await objects.pacer.yieldIfDue();
     const value = objects.decode(stored);
     if (value.object && !(matchesLabels(value.object) && matchesFields(value.object))) continue;
-    if (value.object) page.items.push(stored);
+    if (value.object) {
+      const text = keptLength < KEPT_LENGTH_MAX ? encodeItem(form, stored, value.object) : undefined;
+      keptLength += text?.length ?? 0;
+      page.items.push(text ?? stored);
+    }
     const warning = describeFlaw(stored.key, value, resource.apiVersion);
     if (warning !== undefined && ++warningCount <= WARNINGS_MAX) warnings.push(warning);
   }
   if (warningCount > WARNINGS_MAX)
     warnings.push(`there are such warnings for ${plural(warningCount - WARNINGS_MAX, 'more object')}`);
-  return { status: 200, warnings, body: encodeList(objects, request, page) };
+  return { status: 200, warnings, body: encodeList(objects, form, page) };
 }
 
 const toLatin1 = (text: string): string => latin1(Buffer.from(text));
@@ -101,7 +112,8 @@ function serve({ entry }: StoredObject, object: JsonObject): JsonObject {
 }
 
 interface Page {
-  items: StoredObject[];
+  /** Each is already encoded, or must be read again. */
+  items: Array<string | StoredObject>;
   /** The token that continues the list. */
   next?: string;
 }
@@ -113,20 +125,22 @@ interface ListForm {
   toItem: (object: JsonObject) => JsonInput;
 }
 
-async function* encodeList(
-  objects: KubeObjects,
-  request: ReadRequest,
-  page: Page,
-): AsyncGenerator<string, void> {
-  const { head, itemsField, toItem } = request.wantsTable ? tableForm(request) : objectsForm(request);
+function encodeItem({ toItem }: ListForm, stored: StoredObject, object: JsonObject): string {
+  return stringifyJson(toItem(serve(stored, object)));
+}
+
+async function* encodeList(objects: KubeObjects, form: ListForm, page: Page): AsyncGenerator<string, void> {
   const metadata = { resourceVersion: String(objects.state.revision), continue: page.next };
-  yield `${stringifyJson({ ...head, metadata }).slice(0, -1)},"${itemsField}":[`;
-  for (const [index, stored] of page.items.entries()) {
+  let chunk = `${stringifyJson({ ...form.head, metadata }).slice(0, -1)},"${form.itemsField}":[`;
+  for (const [index, item] of page.items.entries()) {
     await objects.pacer.yieldIfDue();
-    yield (
-      (index === 0 ? '' : ',') + stringifyJson(toItem(serve(stored, objects.decode(stored).object ?? {})))
-    );
+    if (index > 0) chunk += ',';
+    chunk += typeof item === 'string' ? item : encodeItem(form, item, objects.decode(item).object ?? {});
+    if (chunk.length < CHUNK_LENGTH) continue;
+    yield chunk;
+    chunk = '';
   }
+  yield chunk;
   // If the input has changed meanwhile, the document stays incomplete, and no client accepts it.
   objects.state.settle();
   yield ']}';
