@@ -3,8 +3,8 @@ import type { Disk } from '../../base/fs/disk.ts';
 import type { WalkFollower } from '../../check/database.ts';
 import { ToolError } from '../../errors.ts';
 import type { BoltFile } from '../../format/bolt/file.ts';
-import { KeyCollector, type KeyDirectory } from '../../store/mvcc/key-directory.ts';
-import type { PageMeasure } from './pages.ts';
+import type { KeyDirectory } from '../../store/mvcc/key-directory.ts';
+import { collectUnsortedKeys, type PageMeasure } from './pages.ts';
 
 /** A function that runs `verify` with a follower. It may also return without a walk. */
 export type LeadingWalk = (follower: WalkFollower) => Promise<unknown>;
@@ -18,7 +18,7 @@ export async function followWalk(
   measure: (bolt: BoltFile) => PageMeasure,
   disk: Disk,
 ): Promise<{ pages: PageMeasure; directory: KeyDirectory } | undefined> {
-  const keys = new KeyCollector({ disk });
+  const keys = collectUnsortedKeys(disk);
   let pages: PageMeasure | undefined;
   let isFollowing = true;
   const isComplete = await new Promise<boolean>((resolve) => {

@@ -157,11 +157,7 @@ async function measureState(
   };
   const followed = observer && (await followWalk(observer.lead, start, context.disk));
   const pages = followed?.pages ?? start();
-  const showProgress = context.progress?.('measuring');
-  const pacer = new Pacer({
-    signal: context.signal,
-    progress: showProgress && (() => showProgress(pages.bytesRead, database.bolt.sizeBytes)),
-  });
+  const pacer = new Pacer({ signal: context.signal, progress: context.progress?.('measuring') });
   const read = (scan: () => Iterable<Pair>): Promise<KeyDirectory> =>
     KeyDirectory.read({ scan }, { disk: context.disk, pacer, report });
 
@@ -296,8 +292,9 @@ async function eachKey(
   take: (entry: KeyEntry) => void,
 ): Promise<void> {
   let seen = 0;
+  using _ = pacer.step('summing the keys');
   for (const entry of entries) {
     take(entry);
-    if (++seen % KEYS_A_LOOK === 0 && pacer.isDue()) await pacer.yieldIfDue();
+    if (++seen % KEYS_A_LOOK === 0 && pacer.isDue()) await pacer.yieldIfDue(seen, 0, 'keys');
   }
 }

@@ -70,6 +70,11 @@ export interface PageMeasureOptions {
   onRecord?: RecordObserver | undefined;
 }
 
+/** Returns the collector for a measurement. It needs no key order, and a spill would force one, so its limit is higher. */
+export function collectUnsortedKeys(disk: Disk): KeyCollector {
+  return new KeyCollector({ disk, memoryMax: 128 << 20 });
+}
+
 export class PageMeasure {
   /** Number of bytes read so far. */
   bytesRead = 0;
@@ -110,12 +115,12 @@ export class PageMeasure {
 
   /** Reads the records of bucket `key` and returns the directory of their keys. */
   async records({ disk, pacer }: { disk: Disk; pacer: Pacer }): Promise<KeyDirectory> {
-    const keys = new KeyCollector({ disk });
+    const keys = collectUnsortedKeys(disk);
     const bucket = this.bolt.bucket('key');
     try {
       for (const leaf of bucket ? this.#leaves(bucket, OWNER.records) : []) {
         this.#addRecords(leaf, keys);
-        if (pacer.isDue()) await pacer.yieldIfDue();
+        if (pacer.isDue()) await pacer.yieldIfDue(this.bytesRead, this.bolt.sizeBytes);
       }
     } catch (error) {
       keys.discard();

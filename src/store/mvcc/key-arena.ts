@@ -77,6 +77,13 @@ export class KeyArena {
     return true;
   }
 
+  /** Loads the first and the last byte of a key into the cache. The result means nothing. */
+  touch(address: number, size: number): number {
+    const chunk = this.#chunkOf(address);
+    const at = offsetOf(address);
+    return chunk[at]! + chunk[Math.min(at + Math.max(size - 1, 0), chunk.length - 1)]!;
+  }
+
   /** Compares a stored key of `size` bytes with `key`. Returns a negative number, zero or a positive number. */
   compare(address: number, size: number, key: Uint8Array): number {
     const chunk = this.#chunkOf(address);

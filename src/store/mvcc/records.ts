@@ -46,7 +46,7 @@ export async function eachRecord(
       const result = take(record, row);
       if (typeof result === 'object' ? !(await result) : result === false) return;
     }
-    if (++count % RECORDS_A_LOOK === 0 && pacer.isDue()) await pacer.yieldIfDue();
+    if (++count % RECORDS_A_LOOK === 0 && pacer.isDue()) await pacer.yieldIfDue(count, 0, 'records');
   }
 }
 

@@ -163,3 +163,13 @@ test('throws on a malformed record, or reports and skips it', async () => {
   assert.deepEqual(codes, ['mvcc.value']);
   assert.equal([...directory.live()].length, 2);
 });
+
+test('sums the records of keys that are longer than the buffer of a batch', async () => {
+  const keys = ['a', 'b'.repeat(10_000), 'c'.repeat(70_000), 'd'];
+  const rows = Array.from({ length: 200 }, (_, i) => put(i + 2, keys[i % keys.length]!));
+  using directory = await KeyDirectory.read(viewOf(rows), options);
+  assert.deepEqual(
+    Array.from(directory.entries(), ({ key, putCount, modRevision }) => [key, putCount, modRevision]),
+    keys.map((key, i) => [key, 50, 198 + i]),
+  );
+});
