@@ -68,7 +68,7 @@ async function revisionOf(client: Client): Promise<number> {
 }
 
 const keysAt = (client: Client, revision: number): Promise<KeyHash> =>
-  hashServedKeys(client, { revision, keyCount: 0, hash: '' }, context);
+  hashServedKeys(client, { revision, keyCount: 0, hash: '', bounds: [] }, context);
 
 async function backupOf(t: TestContext, etcd: EtcdServer): Promise<Buffer> {
   const path = join(scratch(t), 'backup.db');

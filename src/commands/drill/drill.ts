@@ -112,7 +112,7 @@ export async function drill(operand: string, options: DrillOptions, context: Con
       ? undefined
       : { keyring: readKeyring(encryptionConfig), label: encryptionConfig };
   const { signal } = context;
-  context.expectPhases?.(2);
+  context.expectPhases?.(4);
   if (output !== undefined) {
     assertAbsent(output);
     assertOutside(output, operand);
@@ -147,6 +147,7 @@ export async function drill(operand: string, options: DrillOptions, context: Con
   const command = [...program, ...Object.entries(flags).map(([name, value]) => `--${name}=${value}`)];
   const label = etcd ?? 'the bundled server';
   const starting = { command, label, socket, timeoutMs: startTimeout, signal };
+  context.progress?.('starting the server');
   const [started, startMs] = await timed(() => startDrillServer(starting));
   await using server = started;
 

@@ -46,6 +46,7 @@ export class PageFile {
   #runCount = 0;
   #loadedRuns = 0;
   #long = bufferOf(0);
+  #first: Buffer | undefined;
 
   constructor(source: Source, pageSize: number, highWaterMark: number) {
     this.source = source;
@@ -118,19 +119,20 @@ export class PageFile {
   /** Reads page `id` with its overflow into a new buffer, bypassing the run. Throws like `load`. */
   read(id: number): Page {
     this.assertInside(id);
-    const page = this.#readPages(id, 1);
-    if (page.overflow === 0) return page;
-    this.assertOverflow(id, page.overflow);
-    return this.#readPages(id, page.overflow + 1);
-  }
-
-  #readPages(id: number, count: number): Page {
-    const bytes = new Uint8Array(count * this.pageSize);
+    const { pageSize } = this;
     const page = new Page();
     page.id = id;
-    page.offset = id * this.pageSize;
-    this.source.readInto(page.offset, bytes);
-    page.place(bytes, new Uint32Array(bytes.buffer), 0, bytes.length);
+    page.offset = id * pageSize;
+    // The first page tells the size. It goes through a reused buffer, because an allocation costs more than a read.
+    const first = (this.#first ??= bufferOf(pageSize));
+    this.source.readInto(page.offset, first.bytes);
+    page.place(first.bytes, first.words, 0, pageSize);
+    const { overflow } = page;
+    if (overflow > 0) this.assertOverflow(id, overflow);
+    const { bytes, words } = bufferOf((overflow + 1) * pageSize);
+    bytes.set(first.bytes);
+    if (overflow > 0) this.source.readInto(page.offset + pageSize, bytes.subarray(pageSize));
+    page.place(bytes, words, 0, bytes.length);
     return page;
   }
 

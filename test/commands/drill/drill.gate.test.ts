@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { execFileSync, spawn } from 'node:child_process';
+import { createHash } from 'node:crypto';
 import { once } from 'node:events';
 import { chmodSync, existsSync, readdirSync, readFileSync, utimesSync, writeFileSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
@@ -44,6 +45,20 @@ test('serves the newest backup of a folder with authentication off, whatever the
   assert.deepEqual([report.path, report.revision, report.keyCount], [join(folder, 'a.db'), 3, 2]);
   assert.equal(readDatabaseSchema(join(output, 'member/snap/db')).isAuthEnabled, false);
   assert.deepEqual(readdirSync(wal), []);
+});
+
+test('reads the keys of a large backup in several ranges, and hashes each once', async (t) => {
+  const path = join(scratch(t), 'a.db');
+  const hash = createHash('sha256');
+  const records = Array.from({ length: 60 }, (_, i) => {
+    const [key, main] = [`key-${100 + i}`, i + 2];
+    const value = String(i % 10).repeat(i % 3 === 0 ? 600_000 : i);
+    hash.update(`${key.length},${value.length},${main},${main},1,0;${key}${value}`);
+    return put(main, key, { value });
+  });
+  writeFileSync(path, sealed(buildDatabase({ records })));
+  const { keyCount, keysSha256 } = await drill(path, {}, context);
+  assert.deepEqual([keyCount, keysSha256], [60, hash.digest('hex')]);
 });
 
 test('fails if the server returns another value', async (t) => {

@@ -114,7 +114,7 @@ test('read returns a page in its own buffer, with the same content and limits as
   assert.equal(latin1(short.key(0)), 'k2');
   assert.deepEqual(source.reads, [
     [402 * 1024, 1024],
-    [402 * 1024, 40 * 1024],
+    [403 * 1024, 39 * 1024],
     [2 * 1024, 1024],
   ]);
   for (const id of [1, 442, NaN]) assert.throws(() => pages.read(id), { code: 'bolt.page.bounds' });
