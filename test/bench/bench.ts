@@ -4,6 +4,7 @@
  *   npm run bench -- [--table core|others|growth] [--only NAME] [--size MB]
  *                    [--shape compacted|live|many|many-compacted] [--file BACKUP] [--runs N] [--cold]
  *   npm run bench -- --table member [--only NAME] [--size MB | --members FOLDER] [--baseline CHECKOUT] [--runs N] [--cold]
+ *   npm run bench -- --table routine [--only NAME] [--size MB | --file BACKUP] [--baseline CHECKOUT] [--runs N] [--cold]
  *   npm run bench -- --table kubectl [--size MB | --file BACKUP] [--runs N] [--cold]
  *   npm run bench -- --table disk [--runs N]
  *
@@ -26,6 +27,7 @@ import { kubectlTable, kubernetesBackup } from './kubectl-table.ts';
 import { makeCold, makeWarm, measure, type Measurement, median } from './measure.ts';
 import { memberTable } from './member-table.ts';
 import { kubernetesMembers, unappliedDirectory } from './recovery-inputs.ts';
+import { routineTable } from './routine-table.ts';
 import { backupOf, restored } from './server-start.ts';
 import { writeSmallEntries } from './small-entries.ts';
 
@@ -162,6 +164,19 @@ async function runKubectl(): Promise<void> {
   say(await kubectlTable(backup, { runs, setCache }));
 }
 
+async function runRoutine(): Promise<void> {
+  const backup = resolve(values.file ?? (await kubernetesBackup(Number(values.size ?? 900))));
+  const runs = Number(values.runs ?? 3);
+  const scratch = mkdtempSync(join(tmpdir(), 'etcdkit-bench-'));
+  const places = { backup, scratch, root: projectRoot(), baseline: values.baseline };
+  try {
+    say(titleOf(backup, runs));
+    for await (const line of routineTable(places, { only: values.only, runs, setCache })) say(line);
+  } finally {
+    rmSync(scratch, { recursive: true, force: true });
+  }
+}
+
 function rejectOptions(...names: Array<keyof typeof values>): void {
   for (const name of names)
     if (values[name]) throw new TypeError(`the table ${values.table} does not take --${name}`);
@@ -170,6 +185,9 @@ function rejectOptions(...names: Array<keyof typeof values>): void {
 if (values.table === 'member') {
   rejectOptions('shape', 'file');
   await runOnMembers();
+} else if (values.table === 'routine') {
+  rejectOptions('shape', 'members');
+  await runRoutine();
 } else if (values.table === 'kubectl') {
   rejectOptions('shape', 'only', 'members', 'baseline');
   await runKubectl();
