@@ -4,7 +4,6 @@
  * The worker can only confirm that the history is intact. If it does not, for whatever reason, the check is repeated on
  * the main thread. Results and errors are therefore the same with any number of cores.
  */
-import type { FileSource } from '../base/fs/source.ts';
 import { once } from '../base/work/once.ts';
 import { nextTurn } from '../base/work/pacer.ts';
 import { spawnWorker } from '../base/work/program.ts';
@@ -29,25 +28,6 @@ export type ObservedRewrite = <Written>(
 
 const UNOBSERVED: PageObserver = { leaf() {}, lost() {} };
 
-/** A check of all pages and of the history in a worker. */
-export class WorkerCheck implements Disposable {
-  readonly #job: PendingJob<CheckedHistory>;
-
-  constructor(request: WalkRequest) {
-    this.#job = startJob(spawnWorker('history'), request);
-  }
-
-  /** Waits for the worker. Returns undefined unless it has found this very file intact. */
-  async confirm({ fingerprint }: FileSource): Promise<CheckedHistory | undefined> {
-    const checked = await this.#job.result.catch(() => undefined);
-    return checked?.fingerprint === fingerprint ? checked : undefined;
-  }
-
-  [Symbol.dispose](): void {
-    this.#job.cancel();
-  }
-}
-
 /**
  * Runs `rewrite` and checks the history of `database`, whose `bolt` must not have been walked yet. Throws the first
  * damage in the order of the walk. `onChecked` receives the summary of the check.
@@ -69,14 +49,16 @@ export async function rewriteCheckingHistory<Written>(
   };
   if (!isWorthWorker(source.size)) return onMainThread(bolt, target);
 
-  let check: WorkerCheck | undefined;
+  let job: PendingJob<CheckedHistory> | undefined;
   let isOver = false;
   // The SHA-256 of a backup gets a core first, because it can take longer than everything else. That leaves no time for a hash.
   const skipsHash = trailer !== undefined;
-  const start = (): WorkerCheck => (check ??= new WorkerCheck({ path, skipsHash }));
+  const start = (): PendingJob<CheckedHistory> =>
+    (job ??= startJob(spawnWorker('history'), { path, skipsHash } satisfies WalkRequest));
   const confirm = once(async (): Promise<CopiedRows> => {
-    const checked = await start().confirm(source);
-    if (!checked) return await onMainThread(new BoltFile(source), NO_TARGET);
+    const checked = await start().result.catch(() => undefined);
+    if (checked?.fingerprint !== source.fingerprint)
+      return await onMainThread(new BoltFile(source), NO_TARGET);
     onChecked?.(checked.summary);
     return checked.rows;
   });
@@ -94,6 +76,6 @@ export async function rewriteCheckingHistory<Written>(
     return written;
   } finally {
     isOver = true;
-    check?.[Symbol.dispose]();
+    job?.cancel();
   }
 }

@@ -1,5 +1,4 @@
 /** The table `member`: the commands of a disaster on a member that was written as Kubernetes writes, in CPU seconds. */
-import { execFileSync } from 'node:child_process';
 import { cpSync, existsSync, mkdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { program } from '../oracle/cache.ts';
@@ -30,7 +29,7 @@ interface TableOptions {
 interface Target {
   factor: number;
   of: string;
-  /** Compares the wall time instead, for a job that uses both cores. */
+  /** Compares the wall time instead. */
   isWall?: boolean;
 }
 
@@ -57,8 +56,6 @@ function commandsOf({ scratch }: MemberPlaces, { setCache }: TableOptions) {
       rmSync(out, { recursive: true, force: true });
       mkdirSync(out);
       if (copied !== undefined) cpSync(copied, copy, { recursive: true });
-      // The first sync of the command would otherwise write the whole copy.
-      execFileSync('sync', ['--file-system', out]);
       for (const path of reads) setCache(path);
     },
   });

@@ -40,7 +40,7 @@ const LIMITS: Array<[command: string, exitCode: number, databasePasses: number, 
   ['save healthy -o OUT', 0, 9.5, 4],
   ['save before -o OUT', 3, 3.5, 2.5],
   ['restore healthy --all-members OUT', 0, 9.5, 4.5],
-  ['migrate --data-dir otherPeer --target-version 3.7', 0, 3, 2.5],
+  ['migrate --data-dir otherPeer --target-version 3.7', 0, 2, 2.5],
 ];
 
 function withZeroedLeaf(database: Buffer, revision: number): Buffer {

@@ -14,3 +14,16 @@ export function collectGarbage(): void {
   collect();
   collect();
 }
+
+/** Growth of the typed arrays that is worth a collection. V8 waits for twice as much. */
+const GROWTH_BYTES_MAX = 32 << 20;
+
+/** Returns a function that collects if the typed arrays have grown much. It is for the pauses of a job that drops many buffers. */
+export function limitGarbage(): () => Promise<void> {
+  let liveBytes = process.memoryUsage().arrayBuffers;
+  return async () => {
+    if (process.memoryUsage().arrayBuffers < liveBytes + GROWTH_BYTES_MAX) return;
+    collectGarbage();
+    liveBytes = process.memoryUsage().arrayBuffers;
+  };
+}

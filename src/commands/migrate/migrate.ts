@@ -8,13 +8,16 @@
  */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
+import { limitGarbage } from '../../base/bytes/garbage.ts';
+import { closing } from '../../base/closing.ts';
 import { isLockedByOther, isSegmentLocked, type Lock, lockedByEtcd } from '../../base/fs/lock.ts';
 import { readFileIdentity } from '../../base/fs/open-file-holders.ts';
 import { commit, type StagedFile, stagedList } from '../../base/fs/staging.ts';
 import { argument, sh } from '../../base/text/shell.ts';
 import { Pacer } from '../../base/work/pacer.ts';
 import { restoreCommand } from '../../check/advice.ts';
-import { checkAgreement } from '../../check/agreement.ts';
+import { checkAgreement, viewForComparison } from '../../check/agreement.ts';
+import { HistoryCheck } from '../../check/history.ts';
 import { CorruptError, type FindingSink, throwDamage, ToolError } from '../../errors.ts';
 import { DATABASE_NAME, MEMBER_DIRECTORY, SNAP_DIRECTORY, WAL_DIRECTORY } from '../../format/datadir.ts';
 import { assertMetas } from '../../format/bolt/meta.ts';
@@ -30,12 +33,15 @@ import { readDatabaseSchema } from '../../datadir/schema-reader.ts';
 import { readUsableSnaps } from '../../datadir/snap-reader.ts';
 import { obstaclesTo } from '../../datadir/upgrade.ts';
 import { missingCommitted, readWal, requireSegments, type WalReading } from '../../datadir/wal-reading.ts';
+import { BoltView } from '../../store/backend/bolt-view.ts';
 import { engineAt } from '../../store/backend/engine-name.ts';
 import { openStoredRows } from '../../store/backend/stored-rows.ts';
 import { checkBucketsExist, openDatabase } from '../../store/database.ts';
+import { NO_TARGET, NULL_WRITER, rewrite } from '../../store/rewrite.ts';
 import { detectSchema } from '../../store/schema/migrate.ts';
 import type { SchemaState } from '../../store/schema/state.ts';
 import { compareMinor, formatMinor, type MinorVersion, traitsOf } from '../../store/versions.ts';
+import { copyChecked } from '../../output/rewrite/checked-copy.ts';
 import { detectEngine } from '../../output/rewrite/engines.ts';
 import {
   assertDatabase,
@@ -48,7 +54,6 @@ import type { Filled, RunOptions, Warned } from '../../ui/options.ts';
 import { step } from '../../base/text/step.ts';
 import { withVersionDoubt } from './doubt.ts';
 import { canEditInPlace, editInPlace, stageSegment, stageSnap } from './files.ts';
-import { PageCheck } from './page-check.ts';
 import { type MigrationPlan, parseTarget, planAll } from './plan.ts';
 
 /** The options of `migrate`. */
@@ -159,12 +164,10 @@ async function run(
     warnings: [],
     tookMs: 0,
   };
-  using pages = new PageCheck(paths.database);
   if (isUpToDate && !existsSync(paths.walDir)) {
-    await pages.assertIntact(pacer);
+    await checkPages(paths.database, pacer);
     result.warnings.push(`there is no WAL at ${paths.walDir}: only the database was checked`);
-  } else
-    await migrateMember({ paths, schema, from, target, result, pages, pacer, onCommit }, options, context);
+  } else await migrateMember({ paths, schema, from, target, result, pacer, onCommit }, options, context);
   return { ...result, tookMs: Math.round(performance.now() - began) };
 }
 
@@ -198,7 +201,6 @@ interface Job {
   from: MinorVersion;
   target: MinorVersion;
   result: MigrateResult;
-  pages: PageCheck;
   pacer: Pacer;
   /** Is called before the first write that can change the member's version. */
   onCommit: () => void;
@@ -229,14 +231,11 @@ async function migrateMember(job: Job, options: FilledOptions, context: Context)
     context.log.info({ error: plan.failure.message }, 'normal migrate failed, trying with force');
   for (const obstacle of result.remaining)
     context.log.warn({ obstacle }, `etcd ${formatMinor(target)} will not start from the result`);
-  const isInPlace = !options.dryRun && !plan.fix && canEditInPlace(paths.database);
-  const isCopied = !options.dryRun && !isInPlace && plan.edits.size > 0;
-  if (!isCopied) await job.pages.assertIntact(pacer);
   if (options.dryRun) return;
   pacer.check();
   removeLeftovers(context.disk, paths);
   if (plan.edits.size === 0 && !plan.fix) return;
-  if (isInPlace) {
+  if (!plan.fix && canEditInPlace(paths.database)) {
     // With `--no-lock`, etcd can have started during the scan.
     assertNoWriter(paths.database, readFileIdentity(paths.database));
     await editInPlace(context.disk, paths.database, plan.edits, job);
@@ -260,15 +259,38 @@ function assertWalComplete({ wal, findings }: WalReading, walDir: string): void 
   findings.forEach(throwDamage);
 }
 
-/** Throws if database and WAL disagree. With `isForced` the disagreement becomes a note. */
+/** Throws the damage that a copy of the database would find. Returns the history of a bbolt file, which saves a later pass. */
+async function checkPages(path: string, pacer: Pacer): Promise<HistoryCheck | undefined> {
+  if (engineAt(path) === 'level') {
+    using level = closing(detectEngine(path).open(path));
+    await rewrite(level.source, undefined, NO_TARGET, pacer);
+    return undefined;
+  }
+  using database = openDatabase(path);
+  const history = new HistoryCheck(database.bolt);
+  await copyChecked(database, NULL_WRITER, { history, skipsHash: true, pacer });
+  return history;
+}
+
+/** Throws if the pages are damaged, or database and WAL disagree. With `isForced` the disagreement becomes a note. */
 async function assertMemberAgrees(
   { paths, schema, result, pacer }: Job,
   wal: EffectiveWal,
   { isForced }: { isForced: boolean },
 ): Promise<void> {
+  const history = await checkPages(paths.database, pacer);
   using stored = openStoredRows(paths.database);
+  const rows = stored.view instanceof BoltView ? viewForComparison(stored.view.source) : stored.view;
   const sink: FindingSink = isForced ? ({ message }) => result.warnings.push(message) : throwDamage;
-  await checkAgreement({ file: paths.database, rows: stored.view, schema, wal, sink, pacer });
+  await checkAgreement({
+    file: paths.database,
+    rows,
+    history,
+    schema,
+    wal,
+    sink,
+    pacer: pacer.awaiting(limitGarbage()),
+  });
 }
 
 /**

@@ -29,7 +29,8 @@ export function checkedSource(
   };
 }
 
-async function copyChecked(
+/** Writes the rows with the checks of {@link checkedSource}. */
+export async function copyChecked(
   database: Database,
   writer: RowWriter,
   { history, ...options }: RewriteOptions & { history: PageObserver | undefined },
