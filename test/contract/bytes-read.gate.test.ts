@@ -39,7 +39,7 @@ const LIMITS: Array<[command: string, exitCode: number, databasePasses: number, 
   ['restore BACKUP --all-members OUT --old-data-dir before', 0, 0.5, 2.5],
   ['save healthy -o OUT', 0, 9.5, 4],
   ['save before -o OUT', 3, 3.5, 2.5],
-  ['restore healthy --all-members OUT', 0, 9.5, 4.5],
+  ['restore healthy --all-members OUT', 0, 4, 4.5],
   ['migrate --data-dir otherPeer --target-version 3.7', 0, 2, 2.5],
 ];
 

@@ -1,9 +1,10 @@
 import assert from 'node:assert/strict';
-import { existsSync, lstatSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { closeSync, existsSync, lstatSync, openSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { realDisk } from '../../../src/base/fs/disk.ts';
 import { ToolError } from '../../../src/errors.ts';
+import { needsLinux } from '../../support/needs.ts';
 import { scratch } from '../../support/scratch.ts';
 
 test('creates, writes, truncates and renames files', async (t) => {
@@ -71,4 +72,19 @@ test('wraps system errors in a ToolError with the path', async (t) => {
   }
   await assert.rejects(disk.startSync(closed), (error) => error instanceof ToolError);
   await assert.rejects(disk.startDataSync(closed), (error) => error instanceof ToolError);
+});
+
+test('copies in the kernel, and keeps the mode and the owner of the copy', needsLinux(), async (t) => {
+  const disk = realDisk();
+  const folder = scratch(t);
+  const [original, path] = [join(folder, 'original'), join(folder, 'copy')];
+  writeFileSync(original, 'hello', { mode: 0o444 });
+  const [from, directory, fd] = [openSync(original, 'r'), openSync(folder, 'r'), disk.create(path, 0o600)];
+  t.after(() => [from, directory, fd].forEach((open) => closeSync(open)));
+  if (process.getuid!() === 0) disk.setOwner(fd, { uid: 1234, gid: 1234 });
+  const attributes = (): number[] => [statSync(path).mode, statSync(path).uid, statSync(path).gid];
+  const before = attributes();
+  assert.equal(await disk.startCopy(directory, fd), false);
+  assert.equal(await disk.startCopy(from, fd), true);
+  assert.deepEqual([readFileSync(path, 'utf8'), attributes()], ['hello', before]);
 });
