@@ -5,7 +5,7 @@ import type { WorkerName } from '../base/work/program.ts';
 const WORKERS: Record<WorkerName, () => Promise<unknown>> = {
   sha256: () => import('../base/hash/sha256-worker.ts'),
   history: () => import('../check/history-worker.ts'),
-  position: () => import('../replay/last-position-worker.ts'),
+  damage: () => import('../replay/damage-worker.ts'),
   password: () => import('../server/auth/password-worker.ts'),
 };
 

@@ -23,7 +23,13 @@ import { type WalReading, readWal } from '../datadir/wal-reading.ts';
 import { type LastPosition, scanLastPosition } from '../replay/last-position.ts';
 import { BoltView } from '../store/backend/bolt-view.ts';
 import { readFileParts } from '../store/file-parts.ts';
-import { findDamageIn, type LocatedDamage, surveyTree, type TreeSurvey } from '../replay/located-damage.ts';
+import {
+  findDamageIn,
+  type LocatedDamage,
+  surveyTree,
+  type TreeSurvey,
+  withIntactRows,
+} from '../replay/located-damage.ts';
 import { hashSpans } from '../replay/hashed-puts.ts';
 import { NewestIndex } from '../replay/newest-index.ts';
 import { fillHoles, type FillingWal } from '../replay/rebuild/holes.ts';
@@ -31,9 +37,9 @@ import { type BackendView, layeringOf } from '../store/backend/backend.ts';
 import type { SchemaState } from '../store/schema/state.ts';
 import { spawnWorker } from '../base/work/program.ts';
 import { isWorthWorker, type PendingJob, startJob } from '../base/work/worker-job.ts';
-import type { ScannedPosition } from '../replay/last-position-worker.ts';
 import { assertUndamaged } from '../check/undamaged.ts';
 import { ShownCollector, type ShownPart } from '../replay/shown-records.ts';
+import type { DamagePasses, DamageRequest } from '../replay/damage-worker.ts';
 
 /** The facts of one recovery. It keeps the databases open until it is disposed of. */
 export class InputFacts implements Disposable {
@@ -86,8 +92,8 @@ export class DatabaseFacts {
   /** Checks the live tree. Returns its first damage, or else the result of the SHA-256. */
   readonly check: () => Promise<{ damage?: CorruptError; digest?: 'good' | 'wrong' }>;
 
-  /** The scan for the last position. It begins on another core as soon as the tree shows damage. */
-  #positionJob: PendingJob<ScannedPosition> | undefined;
+  /** The passes that run on another core. */
+  readonly #jobs = new Map<keyof DamagePasses, PendingJob<{ found: unknown; fingerprint: string }>>();
 
   constructor(path: string, pacer: Pacer, shown: ShownPart | undefined) {
     this.file = new FileSource(path);
@@ -116,26 +122,42 @@ export class DatabaseFacts {
   }
 
   close(): void {
-    this.#positionJob?.cancel();
+    for (const job of this.#jobs.values()) job.cancel();
     this.file.close();
   }
 
-  /** A worker stops at an unreadable sector, which only this thread skips. */
+  /** Begins a pass that the damage of a large file will make necessary. */
+  startPass(pass: keyof DamagePasses): void {
+    const request: DamageRequest = { pass, path: this.file.name, pageSize: this.pageSize };
+    if (isWorthWorker(this.file.size))
+      ensure(this.#jobs, pass, () => startJob(spawnWorker('damage'), request));
+  }
+
+  /** Returns undefined unless a worker has finished the pass. It stops at an unreadable sector, which only this thread skips. */
+  async #awaitPass<Pass extends keyof DamagePasses>(pass: Pass): Promise<DamagePasses[Pass] | undefined> {
+    const answer = await this.#jobs.get(pass)?.result.catch(() => undefined);
+    return answer?.fingerprint === this.file.fingerprint ? (answer.found as DamagePasses[Pass]) : undefined;
+  }
+
   async #findLastPosition(pacer: Pacer): Promise<LastPosition> {
-    const scanned = await this.#positionJob?.result.catch(() => undefined);
-    if (scanned?.fingerprint === this.file.fingerprint) return scanned.position;
-    return await scanLastPosition({ source: this.source, pageSize: this.pageSize, pacer });
+    return (
+      (await this.#awaitPass('position')) ??
+      (await scanLastPosition({ source: this.source, pageSize: this.pageSize, pacer }))
+    );
+  }
+
+  /** Like `live.locate`, for a caller that needs no other fact about the tree. It keeps no table of keys. */
+  async locateOnly(pacer: Pacer): Promise<LocatedDamage | undefined> {
+    const places = await this.#awaitPass('places');
+    if (places === undefined) return (await surveyTree(this.source, pacer)).located;
+    return places ? withIntactRows(places, this.source) : undefined;
   }
 
   async #check(): ReturnType<DatabaseFacts['check']> {
     const { databaseSize = 0, digest: stored } = this.metas ? readFileParts(this.source, this.metas) : {};
     using digest = stored && startSha256({ path: this.file.name, length: databaseSize });
     const damage = await this.live.findDamage();
-    if (damage && isWorthWorker(this.file.size))
-      this.#positionJob = startJob(spawnWorker('position'), {
-        path: this.file.name,
-        pageSize: this.pageSize,
-      });
+    if (damage) this.startPass('position');
     if (damage || !digest) return { ...(damage && { damage }) };
     const computed = await digest.result.catch((error: unknown) => {
       if (error instanceof ToolError && error.code === 'io.failed') return new Uint8Array();

@@ -50,6 +50,13 @@ export interface LocatedDamage {
   finishedRevision?: number | undefined;
 }
 
+/** Located damage in a form that a worker can send. */
+export type DamagePlaces = Omit<LocatedDamage, 'intactRows'> & { hasRows: boolean };
+
+export function withIntactRows({ hasRows, ...places }: DamagePlaces, source: Source): LocatedDamage {
+  return { ...places, intactRows: hasRows ? new IntactRows(source, places.holes) : undefined };
+}
+
 /** The findings that make a page unreadable. Any other one can mean that pages of two commits are mixed. */
 const UNREADABLE: ReadonlySet<ErrorCode> = new Set([
   'bolt.page.id',

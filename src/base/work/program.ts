@@ -16,7 +16,7 @@ export const PROGRAM_PATH =
     ? BUNDLE_PATH
     : fileURLToPath(new URL('../../cli/entry.js', import.meta.url));
 
-export type WorkerName = 'sha256' | 'history' | 'position' | 'password';
+export type WorkerName = 'sha256' | 'history' | 'damage' | 'password';
 
 /** Returns the command that starts etcdkit again, without arguments. */
 export function ownCommand(): string[] {

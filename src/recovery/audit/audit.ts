@@ -85,7 +85,7 @@ async function auditAlone(claim: RecoveryClaim, input: OpenedInput, facts: Input
   const { pacer } = facts;
   const record = new AuditRecord();
   const path = input.damage.some(countsAsDamage) ? undefined : claim.salvagedFrom;
-  const located = path === undefined ? undefined : await facts.database(path).live.locate();
+  const located = path === undefined ? undefined : await facts.database(path).locateOnly(pacer);
   const audit = { claim, result: placeState(claim.rows, 'the result'), pacer };
   const scanned = await scanResult({ ...audit, wals: [], ownWals: new Set(), located });
   await record.take(auditZeroedValues(claim.rows, [], scanned));

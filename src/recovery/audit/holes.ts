@@ -11,7 +11,7 @@ import { compareBytes, compareRuns, latin1 } from '../../base/bytes/order.ts';
 import { lossesIn } from '../../replay/losses.ts';
 import { type RevisionRange } from '../../replay/ranges.ts';
 import type { BackendView, Pair } from '../../store/backend/backend.ts';
-import { KeyTable, RECORD_START } from '../../store/mvcc/key-table.ts';
+import { BATCH_KEYS, KeyTable, RECORD_START } from '../../store/mvcc/key-table.ts';
 import { encodeRevision, RecordView } from '../../store/mvcc/record.ts';
 import { eachRecord, malformedRecord } from '../../store/mvcc/records.ts';
 import { type AuditCase, reportLoss, nameKeys, type LossesAndLimits } from './case.ts';
@@ -23,6 +23,8 @@ const STATE = RECORD_START;
 const IS_DISPUTED = RECORD_START + 1;
 /** The states of a key in the result: absent, or live with a record from an intact page or from elsewhere. */
 const [ABSENT, INTACT, SUPPLIED] = [0, 1, 2];
+/** What one record does to its key: it sets a state, perhaps where no intact page allows it, or the result lacks it. */
+const [UNEXPLAINED, LACKS_PUT, LACKS_TOMBSTONE] = [4, 8, 16];
 
 /** Returns the revisions of the holes, up to the end of a state. */
 export function holeRevisions(holes: readonly Hole[], revision: number): RevisionRange[] {
@@ -89,14 +91,26 @@ export async function markKeys(
   visit: (record: RecordView, bytes: Uint8Array) => void,
 ): Promise<KeyTable> {
   const [keys, record] = [new KeyTable(IS_DISPUTED + 1), new RecordView()];
-  /** Returns whether the record has a key. */
-  const select = ({ key, value }: Pair): boolean => {
+  const steps = new Uint8Array(BATCH_KEYS);
+  const apply = (place: number): void => {
+    const [{ words, at }, step] = [keys, steps[place]!];
+    if (step === LACKS_PUT) words[at + IS_DISPUTED] = 1;
+    // A compaction of the result drops a tombstone together with the earlier records of its key.
+    else if (step === LACKS_TOMBSTONE) words[at + IS_DISPUTED] = Number(words[at + STATE] !== ABSENT);
+    else {
+      words[at + STATE] = step & ~UNEXPLAINED;
+      words[at + IS_DISPUTED] = Number((step & UNEXPLAINED) !== 0);
+    }
+  };
+  const decode = ({ key, value }: Pair): void => {
     const problem = record.decodeRevision(key, 0, key.length) ?? record.decodeValue(value, 0, value.length);
     if (problem) throw malformedRecord(problem);
-    return value.length > 0 && keys.find(value, record.keyStart, record.keyEnd);
   };
-  const mark = (isDisputed: boolean): void => {
-    keys.words[keys.at + IS_DISPUTED] = Number(isDisputed);
+  const enqueue = ({ value }: Pair, step: number): void => {
+    if (record.isEmpty) return;
+    const place = keys.enqueue(value, record.keyStart, record.keyEnd);
+    steps[place] = step;
+    if (place === BATCH_KEYS - 1) keys.drain(apply);
   };
   const isEqual = (intact: Pair, own: Pair): boolean => {
     const { source, offset, size } = own.extent ?? {};
@@ -111,21 +125,22 @@ export async function markKeys(
     if (count % ROWS_PER_PACER_CHECK === 0 && pacer.isDue()) await pacer.yieldIfDue();
     const order = compareRows(intact, own);
     const isShared = order === 0 && isEqual(intact!, own!);
-    // A compaction of the result drops a tombstone together with the earlier records of its key.
-    if (order <= 0 && !isShared && select(intact!))
-      mark(!record.isTombstone || keys.words[keys.at + STATE] !== ABSENT);
+    if (order <= 0 && !isShared) {
+      decode(intact!);
+      enqueue(intact!, record.isTombstone ? LACKS_TOMBSTONE : LACKS_PUT);
+    }
     if (order >= 0) {
       const row = isShared ? intact! : own!;
-      if (select(row)) {
-        const liveState = isShared ? INTACT : SUPPLIED;
-        keys.words[keys.at + STATE] = record.isTombstone ? ABSENT : liveState;
-        mark(!isShared && intact !== undefined && !holes.some((hole) => isInHole(row.key, hole)));
-      }
+      decode(row);
+      const state = record.isTombstone ? ABSENT : isShared ? INTACT : SUPPLIED;
+      const isExplained = isShared || !intact || holes.some((hole) => isInHole(row.key, hole));
+      enqueue(row, isExplained ? state : state | UNEXPLAINED);
       visit(record, row.value);
       own = nextRow(right);
     }
     if (order <= 0) intact = nextRow(left);
   }
+  keys.drain(apply);
   return keys;
 }
 

@@ -170,6 +170,7 @@ export class InputDatabase {
       this.live && (await readLeaves(this.live, this.newOrigin('tree'), this.newPageSet(), pacer));
     if (!leaves?.damage) return undefined;
     this.#liveLeaves = leaves;
+    this.facts.startPass('places');
     const { code, message, where } = leaves.damage;
     return describeBadSectors(this.facts.sectors) ?? new CorruptError(code, message, { where });
   }

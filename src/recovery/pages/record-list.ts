@@ -161,7 +161,11 @@ export class RecordList implements Iterable<FoundRecord> {
   filter(isKept: (record: FoundRecord, index: number) => boolean): RecordList {
     const result = new RecordList();
     for (const [at, chunk] of this.#chunks.entries()) {
-      const kept = [...chunk.records()].filter((record, i) => isKept(record, this.#starts[at]! + i));
+      const kept: FoundRecord[] = [];
+      for (let i = 0; i < chunk.count; i++) {
+        const record = chunk.get(i);
+        if (isKept(record, this.#starts[at]! + i)) kept.push(record);
+      }
       if (kept.length === chunk.count) result.#append(chunk);
       else for (const record of kept) result.push(record);
     }

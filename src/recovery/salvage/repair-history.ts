@@ -120,9 +120,9 @@ export async function repairHistory(job: RepairJob): Promise<Repaired> {
   let contradictedRevision = 0;
 
   const keys = new KeyIndex();
-  const leastCompactRevision = compactRevision;
   const marks = new Uint8Array(end);
-  const newest = new RecordList();
+  /** Position of the newest record of each key in `records`, by its id. */
+  const newestAt: number[] = [];
   const [view, reader] = [new RecordView(), new FoundValueReader(records, end)];
   for (let at = 0; at < end; at++) {
     if (at % RECORDS_PER_PACER_CHECK === 0 && pacer.isDue()) await pacer.yieldIfDue();
@@ -137,7 +137,7 @@ export async function repairHistory(job: RepairJob): Promise<Repaired> {
     // An estimate, or a stale or damaged page, must not override a record that is known to have survived the compaction.
     const isUnproven = record.origin.by !== 'WAL' || record.doubt !== undefined;
     const mayBeWrong = record.doubt === 'replayed' || (isUnproven && !set.mayHaveStaleLeaf);
-    const previous = isOld ? newest.get(id) : undefined;
+    const previous = isOld && id !== -1 ? records.get(newestAt[id]!) : undefined;
     const followsSurvivor = previous && !previous.isTombstone && hasSurvived(previous);
     if (followsSurvivor && mayBeWrong && !hasSurvived(record)) {
       marks[at] = IGNORED;
@@ -157,18 +157,21 @@ export async function repairHistory(job: RepairJob): Promise<Repaired> {
     if (record.doubt !== doubtBefore) records.set(at, record);
     if (id === -1) {
       keys.add(view, reader.bytes, view.keyStart, view.keyEnd);
-      newest.push(record);
+      newestAt.push(at);
       continue;
     }
     keys.append(view, id);
-    newest.set(id, record);
+    newestAt[id] = at;
     // The result will be compacted at least here, so the index need not hold the earlier revisions until then.
-    if (record.main <= leastCompactRevision && !view.isTombstone) keys.compact(id, record.main, DISCARD);
+    if (record.main <= compactRevision && !view.isTombstone) keys.compact(id, record.main, DISCARD);
   }
 
+  const newest = new RecordList();
   for (let id = 0; id < keys.idCount; id++) {
     if (id % RECORDS_PER_PACER_CHECK === 0 && pacer.isDue()) await pacer.yieldIfDue();
-    if (keys.seek(id, compactRevision)) marks[records.indexOf(keys)] = CURRENT;
+    newest.push(records.get(newestAt[id]!)!);
+    if (keys.seek(id, compactRevision))
+      marks[keys.isNewest ? newestAt[id]! : records.indexOf(keys)] = CURRENT;
     keys.compact(id, compactRevision, DISCARD);
   }
   const kept = records.filter((record, at) => {

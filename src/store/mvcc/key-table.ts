@@ -21,7 +21,7 @@ const SEED_1 = randomBytes(4).readInt32LE();
 const SEED_2 = randomBytes(4).readInt32LE();
 
 /** Most keys of a leaf that are prepared. The batch has one more place, for any other key. */
-const BATCH_KEYS = 64;
+export const BATCH_KEYS = 64;
 /** The words of a key in the batch. `LOADED` receives the loads, which the compiler would otherwise drop. */
 const START = 0;
 const END = 1;
@@ -57,6 +57,7 @@ export class KeyTable {
    */
   #slots = new Int32Array(FIRST_SLOTS);
   readonly #batch = new Int32Array(UNPREPARED + BATCH_WORDS);
+  #queuedCount = 0;
   readonly #views = new ViewCache();
 
   /** `recordWords` is the size of a record, including the two hash words. It must be even. */
@@ -86,8 +87,6 @@ export class KeyTable {
    */
   prepare(leaf: RowLeaf): void {
     const { bytes } = leaf;
-    const [batch, slots] = [this.#batch, this.#slots];
-    const mask = slots.length - 1;
     const end = Math.min(leaf.count, BATCH_KEYS) * BATCH_WORDS;
     for (let i = 0, at = 0; at < end; i++, at += BATCH_WORDS) {
       // The key is the first field of a record, and its size usually takes one byte. `findPrepared` checks this guess.
@@ -95,6 +94,28 @@ export class KeyTable {
       const size = leaf.valueSize(i) > 2 ? Math.min(bytes[start - 1]!, leaf.valueSize(i) - 2) : 0;
       this.#hash(bytes, start, start + size, at);
     }
+    this.#load(end);
+  }
+
+  /** Hashes a key for a later {@link drain}. Returns its place in the batch; the caller drains it after `BATCH_KEYS` keys. */
+  enqueue(bytes: Uint8Array, start: number, end: number): number {
+    this.#hash(bytes, start, end, this.#queuedCount * BATCH_WORDS);
+    return this.#queuedCount++;
+  }
+
+  /** Finds or creates the record of each queued key in turn, and calls `visit` with its place in the batch. */
+  drain(visit: (place: number) => void): void {
+    this.#load(this.#queuedCount * BATCH_WORDS);
+    for (let place = 0; place < this.#queuedCount; place++) {
+      this.#findHashed(place * BATCH_WORDS, true);
+      visit(place);
+    }
+    this.#queuedCount = 0;
+  }
+
+  #load(end: number): void {
+    const [batch, slots] = [this.#batch, this.#slots];
+    const mask = slots.length - 1;
     for (let at = 0; at < end; at += BATCH_WORDS) batch[at + LOADED] = slots[batch[at + HASH_1]! & mask]!;
     for (let at = 0; at < end; at += BATCH_WORDS) {
       const hash = batch[at + HASH_1]!;
