@@ -1,19 +1,19 @@
 /** Lists the undamaged states to which a recovery can apply the WAL. A state is checked only when it is needed. */
 import { basename } from 'node:path';
-import { compareBytes, fromLatin1, showBytes } from '../base/bytes/order.ts';
+import { fromLatin1, showBytes } from '../base/bytes/order.ts';
 import { once } from '../base/work/once.ts';
 import type { Pacer } from '../base/work/pacer.ts';
 import { DISTINCTIVE_BYTES } from '../check/agreement/live-values.ts';
 import { isForeignWal } from '../check/agreement/position.ts';
 import type { Subject } from '../check/agreement/subject.ts';
-import { countWrites, damageBetween, isDamagedCopy } from '../check/agreement/writes.ts';
+import { countWrites, damageBetween } from '../check/agreement/writes.ts';
 import { findZeroedValues, type ZeroedValue } from '../check/zeroed-values.ts';
 import { affectedBy, CorruptError, type Finding, ignoreDamage, type ToolError } from '../errors.ts';
 import { parseReceivedName } from '../format/snap/file.ts';
 import { certainEntries, type EffectiveWal, isCertainSpan, type WalEntry } from '../datadir/effective-wal.ts';
 import { replayEntries } from '../datadir/replay.ts';
 import { RESTORE_TERM } from '../datadir/start.ts';
-import { ACCOUNT_BUCKETS, findDifferentRow } from '../replay/comparison.ts';
+import { ACCOUNT_BUCKETS, compareRecords, findDifferentRow } from '../replay/comparison.ts';
 import { findReapplied } from '../replay/early-rows.ts';
 import { hasAlteredTtl } from '../replay/lease-ttls.ts';
 import type { Loss } from '../replay/losses.ts';
@@ -329,8 +329,9 @@ async function findDisagreement(
       `its leases, users or roles differ from those of ${backup.name}`,
     );
   for (const other of others.slice(0, COMPARED_MAX)) {
-    const views = [tree, other.live!].map(({ source }) => new BoltView(source));
-    const { equal, different, differentAtEnd, altered } = await compareRecords(views[0]!, views[1]!, pacer);
+    const { equal, different, differentAtEnd, altered } = await database
+      .treeFacts(tree)
+      .compareRecords(other.facts.live);
     const mayBeAncestor = readable.wals.length > 0 || shareMember(tree.schema, other.live!.schema);
     if ((different === 0 && (equal > 0 || mayBeAncestor)) || !(await other.check(pacer))) continue;
     const zeroed = await findZeroedObject(tree, other.live!, readable);
@@ -440,33 +441,6 @@ export class UndecidedDifference extends CorruptError {}
 
 function differsFrom({ name }: InputDatabase, Damage = CorruptError): CorruptError {
   return new Damage('agreement.content', `its records differ from those of ${name}`);
-}
-
-/** Counts the records that both views hold, by whether they are equal. `altered` ones differ as by damage. Stops at a damaged page. */
-async function compareRecords(
-  a: BackendView,
-  b: BackendView,
-  pacer: Pacer,
-): Promise<{ equal: number; different: number; differentAtEnd: number; altered: number }> {
-  const counts = { equal: 0, different: 0, differentAtEnd: 0, altered: 0 };
-  const others = b.scan('key')[Symbol.iterator]();
-  try {
-    let other = others.next().value as Pair | undefined;
-    for (const { key, value } of a.scan('key')) {
-      while (other && compareBytes(other.key, key) < 0) other = others.next().value as Pair | undefined;
-      if (!other) break;
-      if (compareBytes(other.key, key) === 0) {
-        const isEqual = compareBytes(other.value, value) === 0;
-        counts[isEqual ? 'equal' : 'different']++;
-        if (!isEqual && isDamagedCopy(value, other.value)) counts.altered++;
-        counts.differentAtEnd = isEqual ? 0 : counts.differentAtEnd + 1;
-      }
-      if (pacer.isDue()) await pacer.yieldIfDue();
-    }
-  } catch (error) {
-    ignoreDamage(error);
-  }
-  return counts;
 }
 
 /** Returns whether the WAL's member was restored from this backup or a later one, and has lost all records since. */

@@ -40,6 +40,7 @@ import { isWorthWorker, type PendingJob, startJob } from '../base/work/worker-jo
 import { assertUndamaged } from '../check/undamaged.ts';
 import { ShownCollector, type ShownPart } from '../replay/shown-records.ts';
 import type { DamagePasses, DamageRequest } from '../replay/damage-worker.ts';
+import { compareRecords, type RecordCounts } from '../replay/comparison.ts';
 
 /** The facts of one recovery. It keeps the databases open until it is disposed of. */
 export class InputFacts implements Disposable {
@@ -177,6 +178,7 @@ export class TreeFacts {
   readonly #pacer: Pacer;
   readonly #survey: () => Promise<TreeSurvey>;
   readonly #comparisons = new Map<EffectiveWal, Map<number | undefined, Promise<WalComparison>>>();
+  readonly #recordCounts = new Map<TreeFacts, Promise<RecordCounts>>();
   readonly #fillings = new Map<EffectiveWal, Promise<FilledTree | undefined>>();
 
   /** `later` is the tree of the next commit. */
@@ -229,6 +231,10 @@ export class TreeFacts {
       const rows = located && (await fillHoles(located, own, this.#pacer).catch(ignoreDamage));
       return rows && { rows, wal: own.wal, compare: once(() => this.#compare(rows, own.wal)) };
     });
+  }
+
+  compareRecords(other: TreeFacts): Promise<RecordCounts> {
+    return ensure(this.#recordCounts, other, () => compareRecords(this.view(), other.view(), this.#pacer));
   }
 
   /** Compares an undamaged tree with a WAL, given the term of its last entry. */

@@ -42,6 +42,8 @@ export interface LossReport {
   releaseKeys: () => void;
   /** Damage that caused no loss by itself, and other facts for the operator. */
   warnings: string[];
+  /** Those of the warnings that name the damage of a database. */
+  damageWarnings: string[];
 }
 
 /** A state that a base was advanced to. */
@@ -134,6 +136,7 @@ export async function reportLosses(result: Attempt, inputs: ReadableInputs): Pro
       ];
       yield* distinct(...unapplied.map((entries) => namedKeys(entries, 'not-applied')));
     },
+    damageWarnings: damage,
     warnings: [
       ...damage,
       ...result.warnings,

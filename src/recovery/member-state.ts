@@ -95,8 +95,7 @@ async function planShown(
     const plan = await planRecovery(read, { ...options, keepsGaps: true }, pacer);
     const { wal } = read.wals.find(({ path }) => path === walDir)!;
     const damage = [...(await listDamage(plan, read, member, pacer)), ...listForcedLoss(plan, wal, member)];
-    const isNew = (warning: string): boolean => damage.every(({ message }) => !warning.includes(message));
-    const warnings = [...plan.warnings.filter(isNew), ...describeOutcomes(plan, wal, options)];
+    const warnings = [...withoutRepeats(plan, read), ...describeOutcomes(plan, wal, options)];
     const isCurrent = warnings.length + damage.length === 0 && wal.lastIndex <= plan.base.index!;
     return {
       plan,
@@ -182,6 +181,16 @@ function findMissingEntries(
     (open && `${open.path} ${open.endLoss}`) ??
     (ahead && `${ahead.path} has committed entry ${index + 1}, which was not applied`)
   );
+}
+
+/** Returns the warnings of a plan, except those that name the damage which the state reports itself. */
+function withoutRepeats(
+  { warnings, damageWarnings, obstacle }: RecoveryPlan,
+  { wals }: RecoveryInputs,
+): string[] {
+  const reported = wals.find(({ damage }) => obstacle && damage?.where === obstacle.where);
+  const repeats = new Set([...damageWarnings, reported?.warning]);
+  return warnings.filter((warning) => !repeats.has(warning));
 }
 
 function describeOutcomes(

@@ -3,7 +3,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { role as roleMessage, user as userMessage } from '../format/proto/authpb.ts';
 import { lease as leaseMessage } from '../format/proto/leasepb.ts';
 import type { Disk } from '../base/fs/disk.ts';
-import { ascending, compareBytes, fromLatin1, latin1 } from '../base/bytes/order.ts';
+import { ascending, compareBytes, compareRuns, fromLatin1, latin1 } from '../base/bytes/order.ts';
 import type { Pacer } from '../base/work/pacer.ts';
 import { ignoreDamage } from '../errors.ts';
 import type { User } from '../format/proto/authpb.ts';
@@ -19,6 +19,7 @@ import { EMPTY_STORE_REVISION, findNewestRevision } from '../store/mvcc/newest-r
 import { MvccStore } from '../store/mvcc/store.ts';
 import type { BucketName } from '../store/schema/buckets.ts';
 import type { SchemaState } from '../store/schema/state.ts';
+import { isDamagedCopy } from '../check/agreement/writes.ts';
 import type { AffectedKey } from './losses.ts';
 
 export const ACCOUNT_BUCKETS = ['authUsers', 'authRoles'] as const;
@@ -73,7 +74,41 @@ export async function findDifferentRow(
   return undefined;
 }
 
-const compareRows = (a: Pair, b: Pair): number => compareBytes(a.key, b.key);
+/** The numbers of records that two views both hold. */
+export interface RecordCounts {
+  equal: number;
+  different: number;
+  /** Those of the different ones that follow the last equal one. */
+  differentAtEnd: number;
+  /** Those of the different ones that differ as by damage. */
+  altered: number;
+  /** Whether the records of the second view are exactly the first records of the first. */
+  isPrefix: boolean;
+}
+
+/** Compares the records at the positions that both views have. Stops at a damaged page. */
+export async function compareRecords(a: BackendView, b: BackendView, pacer: Pacer): Promise<RecordCounts> {
+  const counts = { equal: 0, different: 0, differentAtEnd: 0, altered: 0, isPrefix: true };
+  let hasSkipped = false;
+  try {
+    for (const [x, y] of zip(a.scan('key'), b.scan('key'), compareRows)) {
+      if (x && y) {
+        const isEqual = compareBytes(x.value, y.value) === 0;
+        counts[isEqual ? 'equal' : 'different']++;
+        if (!isEqual && isDamagedCopy(x.value, y.value)) counts.altered++;
+        counts.differentAtEnd = isEqual ? 0 : counts.differentAtEnd + 1;
+        counts.isPrefix &&= isEqual && !hasSkipped;
+      } else if (y) counts.isPrefix = false;
+      else hasSkipped = true;
+      if (pacer.isDue()) await pacer.yieldIfDue();
+    }
+    return counts;
+  } catch (error) {
+    return ignoreDamage(error) ?? { ...counts, isPrefix: false };
+  }
+}
+
+const compareRows = (a: Pair, b: Pair): number => compareRuns(a.key, 0, a.key.length, b.key, 0, b.key.length);
 
 function isSameValue(bucket: BucketName, a: Uint8Array, b: Uint8Array): boolean {
   if (compareBytes(a, b) === 0) return true;

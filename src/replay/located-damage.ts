@@ -67,7 +67,7 @@ const UNREADABLE: ReadonlySet<ErrorCode> = new Set([
   'mvcc.value',
 ]);
 
-/** What one lenient walk shows of a tree. */
+/** The results of one lenient walk of a tree. */
 export interface TreeSurvey {
   /** The first damage, which a strict walk would throw. */
   damage?: CorruptError | undefined;

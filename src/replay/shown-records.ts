@@ -7,7 +7,7 @@ import { RecordView } from '../store/mvcc/record.ts';
 import { keyFilter } from '../store/mvcc/key-directory.ts';
 import { isInRange } from '../check/agreement/writes.ts';
 
-/** What a reader shows of a member: a range of keys, or only the small buckets. */
+/** The part of a member that a reader shows: a range of keys, or only the small buckets. */
 export type ShownPart = ScanRange | typeof NO_KEYS;
 
 /** Number of records from which one more pass is faster than looking each of them up. */

@@ -164,7 +164,16 @@ async function* agrees(
   const state = placeTree(database.facts.live);
   const [earlier, later] = state.revision <= result.revision ? [state, result] : [result, state];
   const isLaterLossy = later === result && source.scan?.origin?.isLossy;
-  const conflicts = await findConflictingKeys(earlier, later, { pacer, disk, isLaterLossy });
+  // A database with the first records of the source, and the same compaction, cannot contradict what follows from it.
+  const mayBePrefix =
+    !source.filled && state.revision <= source.revision && state.compactRevision === source.compactRevision;
+  const isPrefix =
+    mayBePrefix &&
+    (await source.tree?.compareRecords(database.facts.live))?.isPrefix &&
+    state.revision > state.compactRevision;
+  const conflicts = isPrefix
+    ? new Set<string>()
+    : await findConflictingKeys(earlier, later, { pacer, disk, isLaterLossy });
   const difference = await findAccessDifference(state, audit);
   const isReordered = state.revision < result.revision && authRevisionLead(state, result) > 0;
   const comparison = { database, state, conflicts, difference, isReordered };

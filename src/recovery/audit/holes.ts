@@ -23,7 +23,7 @@ const STATE = RECORD_START;
 const IS_DISPUTED = RECORD_START + 1;
 /** The states of a key in the result: absent, or live with a record from an intact page or from elsewhere. */
 const [ABSENT, INTACT, SUPPLIED] = [0, 1, 2];
-/** What one record does to its key: it sets a state, perhaps where no intact page allows it, or the result lacks it. */
+/** The effect of one record on its key: it sets a state, perhaps where no intact page allows it, or the result lacks it. */
 const [UNEXPLAINED, LACKS_PUT, LACKS_TOMBSTONE] = [4, 8, 16];
 
 /** Returns the revisions of the holes, up to the end of a state. */

@@ -159,17 +159,16 @@ export class RecoveryInputs {
     assertStopped(files.at(-1)!.path);
     const { wal, hashSpans, findings, endLoss, badSectorCount } = await facts.wal(files);
     const [first, ...more] = findings.filter(countsAsDamage);
-    if (first) {
-      const rest = more.length > 0 ? ` (and ${plural(more.length, 'more finding')})` : '';
-      this.warnings.push(
-        `${first.where.file ?? path} is damaged at offset ${first.where.offset ?? 0}: ${first.message}${rest}`,
-      );
-    }
+    const rest = more.length > 0 ? ` (and ${plural(more.length, 'more finding')})` : '';
+    const warning =
+      first &&
+      `${first.where.file ?? path} is damaged at offset ${first.where.offset ?? 0}: ${first.message}${rest}`;
+    if (warning) this.warnings.push(warning);
     if (badSectorCount > 0) this.warnings.push(`${path} has ${plural(badSectorCount, 'unreadable sector')}`);
     const { end } = wal.reader;
     if (end?.verdict === 'torn' && !wal.isEndDamaged)
       this.warnings.push(`the last write to ${end.file} is incomplete, as after a crash`);
-    this.wals.push({ path, wal, hashSpans, damage: first, endLoss });
+    this.wals.push({ path, wal, hashSpans, damage: first, warning, endLoss });
     return this.wals.at(-1)!;
   }
 }

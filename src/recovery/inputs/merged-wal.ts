@@ -17,8 +17,10 @@ import type { FillingWal } from '../../replay/rebuild/holes.ts';
 /** The WAL of one member. */
 export interface InputWal extends FillingWal {
   path: string;
-  /** The first damage, and the reason why entries may be missing at the end. */
+  /** The first damage, and the warning that names it. */
   damage?: Finding | undefined;
+  warning?: string | undefined;
+  /** The reason why entries may be missing at the end. */
   endLoss?: string | undefined;
 }
 
