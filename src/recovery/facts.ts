@@ -107,7 +107,7 @@ export class DatabaseFacts {
       this.metaDamage = error as CorruptError;
     }
     const older = this.metas && withOlderMeta(this.source, this.metas);
-    this.live = new TreeFacts(this.source, this.sectors, pacer, { shown });
+    this.live = new TreeFacts(this.source, this.sectors, pacer, { shown, file: this.file });
     this.older = older && new TreeFacts(older, this.sectors, pacer, { later: this.live });
     this.lastPosition = once(() => this.#findLastPosition(pacer));
     this.check = once(() => this.#check());
@@ -168,6 +168,14 @@ export class DatabaseFacts {
   }
 }
 
+interface TreeOptions {
+  /** The tree of the next commit. */
+  later?: TreeFacts;
+  shown?: ShownPart | undefined;
+  /** The same bytes, whose reads fail on unreadable sectors. */
+  file?: Source;
+}
+
 /** The tree of one meta page. */
 export class TreeFacts {
   readonly source: Source;
@@ -178,18 +186,19 @@ export class TreeFacts {
   readonly #pacer: Pacer;
   readonly #survey: () => Promise<TreeSurvey>;
   readonly #comparisons = new Map<EffectiveWal, Map<number | undefined, Promise<WalComparison>>>();
+  readonly #strictestSource: () => Source;
   readonly #recordCounts = new Map<TreeFacts, Promise<RecordCounts>>();
   readonly #fillings = new Map<EffectiveWal, Promise<FilledTree | undefined>>();
 
-  /** `later` is the tree of the next commit. */
   constructor(
     source: Source,
     sectors: BadSectors,
     pacer: Pacer,
-    { later, shown }: { later?: TreeFacts; shown?: ShownPart | undefined },
+    { later, shown, file = source }: TreeOptions,
   ) {
     this.source = source;
     this.#pacer = pacer;
+    this.#strictestSource = () => (sectors.count === 0 ? file : source);
     this.#survey = once(async () => {
       if (shown === NO_KEYS) {
         this.shown = shown;
@@ -221,14 +230,17 @@ export class TreeFacts {
   /** Returns the check of the records, if `rows` are this tree or its intact rows, with changes. */
   async findHistory(rows: BackendView): Promise<HistoryCheck | undefined> {
     const { history, damage, located } = await this.#survey();
-    return layeringOf(rows, 'key').stored === (damage ? located?.intactRows : this) ? history : undefined;
+    return layeringOf(rows, 'key').stored === (damage ? located?.holes : this) ? history : undefined;
   }
 
   /** Returns the tree with every lost record, if the WAL of its directory supplies them. */
   fill(own: FillingWal): Promise<FilledTree | undefined> {
     return ensure(this.#fillings, own.wal, async () => {
       const located = await this.locate();
-      const rows = located && (await fillHoles(located, own, this.#pacer).catch(ignoreDamage));
+      if (!located?.intactRows) return undefined;
+      // These rows can become the result, so a new read error must not yield zeros.
+      const strict = withIntactRows({ ...located, hasRows: true }, this.#strictestSource());
+      const rows = await fillHoles(strict, own, this.#pacer).catch(ignoreDamage);
       return rows && { rows, wal: own.wal, compare: once(() => this.#compare(rows, own.wal)) };
     });
   }

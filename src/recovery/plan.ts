@@ -506,7 +506,8 @@ async function fromFilled(job: Planning & ReplayJob): Promise<Attempt | undefine
   const { index, isOpenEnded, revision, compactRevision, finishedRevision, schema } = database.live!;
   const isWhole = index !== undefined && !isOpenEnded && finishedRevision === compactRevision;
   if (!own || !isWhole || others.length > 0 || job.goal !== EVERYTHING) return undefined;
-  const filled = await database.facts.live.fill(own);
+  // Only a salvage avoids the unreadable sectors.
+  const filled = database.facts.sectors.count === 0 ? await database.facts.live.fill(own) : undefined;
   if (!filled || (await filled.compare()).findings.length > 0) return undefined;
   const point = { index, term: schema.term ?? own.wal.termAt(index) };
   const state = { rows: filled.rows, point, revision, compactRevision };

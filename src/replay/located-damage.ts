@@ -20,7 +20,7 @@ import { BoltFile, type Bucket } from '../format/bolt/file.ts';
 import type { Page } from '../format/bolt/page.ts';
 import { SECTOR_SIZE } from '../format/wal/layout.ts';
 import type { RevisionRange } from './ranges.ts';
-import type { BackendView, Pair, ScanRange } from '../store/backend/backend.ts';
+import type { BackendView, Layering, Pair, ScanRange } from '../store/backend/backend.ts';
 import { BoltView } from '../store/backend/bolt-view.ts';
 import { readFileParts } from '../store/file-parts.ts';
 import { compactRevisionOf } from '../store/mvcc/marks.ts';
@@ -265,6 +265,10 @@ class IntactRows implements BackendView {
   constructor(source: Source, holes: readonly Hole[]) {
     this.#rows = new BoltView(source);
     this.#holes = holes;
+  }
+
+  layering(): Layering {
+    return { stored: this.#holes, changedKeys: [] };
   }
 
   get(bucket: string, key: Uint8Array): Uint8Array | undefined {
