@@ -42,7 +42,7 @@ export interface LossReport {
   releaseKeys: () => void;
   /** Damage that caused no loss by itself, and other facts for the operator. */
   warnings: string[];
-  /** Those of the warnings that name the damage of a database. */
+  /** The warnings that name the damage of a database. */
   damageWarnings: string[];
 }
 

@@ -78,9 +78,9 @@ export async function findDifferentRow(
 export interface RecordCounts {
   equal: number;
   different: number;
-  /** Those of the different ones that follow the last equal one. */
+  /** The number of different records after the last equal one. */
   differentAtEnd: number;
-  /** Those of the different ones that differ as by damage. */
+  /** The number of different records that differ as by damage. */
   altered: number;
   /** Whether the records of the second view are exactly the first records of the first. */
   isPrefix: boolean;
