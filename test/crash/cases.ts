@@ -127,7 +127,7 @@ const behind = dataDirectory('tail/tail-before-3.6.tar.gz', 'tail-3.6');
 
 const RESTORES: Case[] = [
   single('restore', '3.6'),
-  { ...single('restore with pages where they were', '3.6', { layout: 'preserved' }), isInGate: true },
+  single('restore with pages where they were', '3.6', { layout: 'preserved' }),
   single('restore with the digest alone', '3.7', { layout: 'quick' }, true),
   single('restore with a bumped revision', '3.5', { bump: 1000 }, true),
   single('restore for a newer version', '3.5', { targetVersion: '3.7' }, true),

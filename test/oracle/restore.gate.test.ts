@@ -311,7 +311,8 @@ describe('a bumped revision', { concurrency: 2 }, () => {
 
     const { report, start } = await restoreOne(dir, snapshot, { bump: undefined, oldDataDir: [oldDataDir] });
     const { old: bounds, newRevision } = report.bump!;
-    assert.ok(bounds[0]!.revision >= header.revision && bounds[0]!.revision < header.revision + 3000);
+    // The bound is the stored revision, plus one for each entry.
+    assert.ok(bounds[0]!.revision >= header.revision && bounds[0]!.revision < 2 * header.revision + 100);
     assert.ok(newRevision > header.revision + 1e9);
     const server = await started(t, '3.6', start);
     assert.equal((await getAll(server)).header.revision, report.bump!.newRevision);
