@@ -21,6 +21,12 @@ const ALONE = Array.from({ length: 0x100 }, (_, byte) => {
   const character = String.fromCharCode(byte);
   return SPECIAL[byte] ?? (PLAIN.test(character) ? character : `\\x${hex(byte, 2)}`);
 });
+/** Most bytes of text for one byte, as in `\xff`. */
+const ESCAPE_SIZE_MAX = 4;
+const ALONE_WORDS = Uint32Array.from(ALONE, (text) =>
+  Buffer.from(text.padEnd(ESCAPE_SIZE_MAX)).readUInt32LE(),
+);
+const ALONE_SIZES = Uint8Array.from(ALONE, ({ length }) => length);
 /** Chunk size in bytes for converting long values to text. */
 const PIECE_SIZE = 64 << 10;
 
@@ -65,17 +71,23 @@ export function quote(bytes: Uint8Array): string {
 export function escapeText(bytes: Uint8Array): string {
   const plain = latin1(bytes);
   if (PLAIN.test(plain)) return plain.replaceAll(/["\\]/g, '\\$&');
-  let text = '';
+  // A string that grows by one character at a time is several times slower than a buffer.
+  const text = Buffer.allocUnsafe(ESCAPE_SIZE_MAX * (bytes.length + 1));
+  const view = new DataView(text.buffer, text.byteOffset, text.length);
+  let length = 0;
   for (let at = 0; at < bytes.length;) {
     let end = at;
     for (let size = characterSize(bytes, end); size > 0; size = characterSize(bytes, end)) end += size;
-    if (end === at) text += ALONE[bytes[at++]!]!;
-    else {
-      text += utf8(bytes.subarray(at, end)).replaceAll(UNPRINTABLE, escapeCharacter);
+    if (end === at) {
+      const byte = bytes[at++]!;
+      view.setUint32(length, ALONE_WORDS[byte]!, true);
+      length += ALONE_SIZES[byte]!;
+    } else {
+      length += text.write(utf8(bytes.subarray(at, end)).replaceAll(UNPRINTABLE, escapeCharacter), length);
       at = end;
     }
   }
-  return text;
+  return text.toString('utf8', 0, length);
 }
 
 /** Escapes control characters as JSON does, so that text from a file or its name cannot control a terminal. */
