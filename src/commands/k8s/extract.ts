@@ -160,7 +160,7 @@ async function writeSelected(
   for (const stored of gone ? listGone(objects, gone) : objects.live()) {
     if (objects.pacer.isDue()) await objects.pacer.yieldIfDue(count, 0, 'objects');
     if (!selection.matchesKey(stored.place)) continue;
-    const value = objects.decode(stored);
+    const value = objects.decode(stored, 'served');
     if (value.object && !selection.matchesLabels(value.object)) continue;
     count++;
     await writer.add(stored, value);

@@ -37,6 +37,7 @@ export function chooseObjectPrinter(call: GetCall): ItemPrinter<K8sGetItem, Obje
   const form = chooseForm(call);
   const unknownFields = new Set<string>();
   return {
+    isInventory: form.isInventory,
     begin: (selection, catalog) => form.begin?.(selection, catalog),
     add(item) {
       for (const field of item.unknownFields) unknownFields.add(field);
@@ -66,7 +67,7 @@ function chooseForm(call: GetCall): Form {
     );
   if (kind !== undefined) return new KindTables(call);
   if (output === 'wide') throw new UsageError('usage.arguments', `${flagText('output')} wide needs a kind`);
-  return printItems(openList(call, { hasColumns: true }), inventoryCells);
+  return { ...printItems(openList(call, { hasColumns: true }), inventoryCells), isInventory: true };
 }
 
 /** Prints one object, after the input is known to be unchanged. A value that does not decode shows its readable parts. */

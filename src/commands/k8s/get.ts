@@ -72,6 +72,8 @@ export interface K8sGetItem {
 }
 
 export interface ObjectHooks {
+  /** Whether the `object` of an item needs only its metadata. */
+  isInventory?: boolean | undefined;
   /** Called before the first item. */
   begin(selection: Selection, catalog: Catalog): void;
 }
@@ -114,12 +116,17 @@ export async function k8sGet(
 async function* readSelected(
   objects: KubeObjects,
   selection: Selection,
-  options: K8sGetOptions,
+  options: K8sGetOptions & { printer?: ObjectHooks },
 ): AsyncGenerator<K8sGetItem, void> {
+  const shown = options.showManagedFields ? 'all' : 'served';
+  const kept = options.printer?.isInventory ? 'metadata' : shown;
+  let count = 0;
+  using _ = objects.pacer.step('decoding');
   for (const stored of objects.live()) {
-    if (objects.pacer.isDue()) await objects.pacer.yieldIfDue();
+    if (objects.pacer.isDue()) await objects.pacer.yieldIfDue(count, 0, 'objects');
     if (!selection.matchesKey(stored.place)) continue;
-    const value = objects.decode(stored);
+    count++;
+    const value = objects.decode(stored, kept);
     if (!value.object) objects.reportUnreadable(stored.key, value);
     if (!value.object || selection.matchesLabels(value.object)) yield describeObject(stored, value, options);
   }

@@ -13,6 +13,12 @@ import { type KubeField, type KubeMessage, kubeMessage } from './schema.ts';
 type Strangers = Set<string>;
 
 /**
+ * The part of an object that is built: all, all but `metadata.managedFields`, or only the rest of `metadata`. The other
+ * fields are still checked, and their unknown fields are reported.
+ */
+export type KeptPart = 'all' | 'served' | 'metadata';
+
+/**
  * Decodes `bytes`, adds the fields to the object `into` and returns that object. If `CorruptError` is thrown, `into`
  * keeps the fields decoded up to that point.
  */
@@ -21,8 +27,9 @@ export function decodeKubeObject(
   bytes: Uint8Array,
   into: JsonObject,
   strangers: Strangers,
+  kept: KeptPart = 'all',
 ): JsonObject {
-  new Decoder(new Cursor(bytes), strangers).message(message, { end: bytes.length, depth: 0, into });
+  new Decoder(new Cursor(bytes), strangers, kept).message(message, { end: bytes.length, depth: 0, into });
   return into;
 }
 
@@ -30,14 +37,17 @@ interface Target {
   /** Index of the end of the message in the cursor's bytes. */
   end: number;
   depth: number;
-  into: JsonObject;
+  /** Undefined if the fields are only checked. */
+  into: JsonObject | undefined;
 }
 
 class Decoder {
   readonly #cursor: Cursor;
   readonly #strangers: Strangers;
+  readonly #kept: KeptPart;
 
-  constructor(cursor: Cursor, strangers: Strangers) {
+  constructor(cursor: Cursor, strangers: Strangers, kept: KeptPart) {
+    this.#kept = kept;
     this.#cursor = cursor;
     this.#strangers = strangers;
   }
@@ -48,14 +58,19 @@ class Decoder {
     while (cursor.at < end) {
       const tag = readTag(cursor);
       const field = message.byNumber.get(tag >>> 3);
-      if (field) this.#field(field, tag & 7, depth, into);
+      if (field) this.#field(field, tag & 7, depth, this.#isKept(field, depth) ? into : undefined);
       else {
         skipField(cursor, tag);
         this.#strangers.add(`${message.name} field ${tag >>> 3}`);
       }
     }
     this.#assertAt(end);
-    for (const name of message.nullable) if (into[name] === undefined) into[name] = null;
+    if (into) for (const name of message.nullable) if (into[name] === undefined) into[name] = null;
+  }
+
+  #isKept({ name }: KubeField, depth: number): boolean {
+    if (depth === 0) return this.#kept !== 'metadata' || name === 'metadata';
+    return depth > 1 || this.#kept === 'all' || name !== 'managedFields';
   }
 
   #assertAt(end: number): void {
@@ -65,15 +80,16 @@ class Decoder {
     });
   }
 
-  #field(field: KubeField, wireType: number, depth: number, into: JsonObject): void {
+  #field(field: KubeField, wireType: number, depth: number, into: JsonObject | undefined): void {
     const { name, shape, kind, presence } = field;
     if (shape === 'list') {
-      this.#items(kind, wireType, depth, (into[name] ??= []) as JsonValue[]);
+      this.#items(kind, wireType, depth, into && ((into[name] ??= []) as JsonValue[]));
       return;
     }
     this.#expect(wireType, shape !== 'map' && isVarint(kind) ? WIRE_TYPE.varint : WIRE_TYPE.bytes);
-    if (shape === 'map') this.#entry(kind, depth, (into[name] ??= emptyObject()) as JsonObject);
+    if (shape === 'map') this.#entry(kind, depth, into && ((into[name] ??= emptyObject()) as JsonObject));
     else if (shape === 'inline') this.#within(kind, depth, into);
+    else if (!into) this.#check(kind, depth);
     else {
       const value = this.#value(kind, depth, into[name]);
       if (presence === 'filled' && value === SCALARS[kind]?.zero) delete into[name];
@@ -89,20 +105,25 @@ class Decoder {
   }
 
   /** Appends one list item, or several if they are packed numbers. */
-  #items(kind: string, wireType: number, depth: number, into: JsonValue[]): void {
+  #items(kind: string, wireType: number, depth: number, into: JsonValue[] | undefined): void {
     if (!isVarint(kind) || wireType === WIRE_TYPE.varint) {
       this.#expect(wireType, isVarint(kind) ? WIRE_TYPE.varint : WIRE_TYPE.bytes);
-      into.push(this.#value(kind, depth, undefined));
+      this.#item(kind, depth, into);
       return;
     }
     this.#expect(wireType, WIRE_TYPE.bytes);
     const end = readEnd(this.#cursor);
-    while (this.#cursor.at < end) into.push(this.#value(kind, depth, undefined));
+    while (this.#cursor.at < end) this.#item(kind, depth, into);
     this.#assertAt(end);
   }
 
+  #item(kind: string, depth: number, into: JsonValue[] | undefined): void {
+    if (into) into.push(this.#value(kind, depth, undefined));
+    else this.#check(kind, depth);
+  }
+
   /** Decodes a map entry, which is a message with the key in field 1 and the value in field 2. */
-  #entry(kind: string, depth: number, into: JsonObject): void {
+  #entry(kind: string, depth: number, into: JsonObject | undefined): void {
     const cursor = this.#cursor;
     const end = readEnd(cursor);
     let key: JsonValue = '';
@@ -110,12 +131,14 @@ class Decoder {
     while (cursor.at < end) {
       const tag = readTag(cursor);
       this.#expect(tag & 7, WIRE_TYPE.bytes);
-      if (tag >>> 3 === 1) key = this.#value('string', depth, undefined);
-      else if (tag >>> 3 === 2) value = this.#value(kind, depth, undefined);
-      else skipField(cursor, tag);
+      const number = tag >>> 3;
+      if (number !== 1 && number !== 2) skipField(cursor, tag);
+      else if (!into) this.#check(number === 1 ? 'string' : kind, depth);
+      else if (number === 1) key = this.#value('string', depth, undefined);
+      else value = this.#value(kind, depth, undefined);
     }
     this.#assertAt(end);
-    into[key as string] = value === undefined ? zeroOf(kind) : value;
+    if (into) into[key as string] = value === undefined ? zeroOf(kind) : value;
   }
 
   /** Decodes a value. A message that occurs more than once is merged into `before`. */
@@ -127,7 +150,15 @@ class Decoder {
     return into;
   }
 
-  #within(kind: string, depth: number, into: JsonObject): void {
+  /** Like `#value`, but builds nothing. */
+  #check(kind: string, depth: number): void {
+    const scalar = SCALARS[kind];
+    if (!scalar) this.#within(kind, depth, undefined);
+    else if (scalar.check) scalar.check(this.#cursor);
+    else scalar.read(this.#cursor);
+  }
+
+  #within(kind: string, depth: number, into: JsonObject | undefined): void {
     this.message(kubeMessage(kind)!, { end: readEnd(this.#cursor), depth: depth + 1, into });
   }
 }

@@ -15,6 +15,8 @@ export interface KubeScalar {
   /** Default for a map entry without a value. `omitempty` fields with this value are omitted. */
   zero: JsonValue;
   read(cursor: Cursor): JsonValue;
+  /** Passes over a value, and throws wherever `read` would. Set only if that is faster. */
+  check?(cursor: Cursor): void;
 }
 
 const TIME = message('Time', { seconds: int64(1), nanos: choice(2) });
@@ -29,22 +31,37 @@ const ofLength = (zero: JsonValue, read: (content: Uint8Array) => JsonValue): Ku
   read: (cursor) => read(cursor.take(cursor.varintNumber())),
 });
 
+const anyBytes = (read: (content: Uint8Array) => JsonValue): KubeScalar => ({
+  ...ofLength('', read),
+  check: (cursor) => cursor.skip(cursor.varintNumber()),
+});
+
+const time = (decimals: 0 | 6): KubeScalar => ({
+  ...ofLength(null, (content) => timeText(content, decimals)),
+  check: (cursor) => void decodeTime(cursor.take(cursor.varintNumber()), decimals),
+});
+
+const RAW_JSON: KubeScalar = {
+  ...ofLength(null, rawValue),
+  check: (cursor) => void RAW.decode(cursor.take(cursor.varintNumber())),
+};
+
 export const SCALARS: Readonly<Record<string, KubeScalar>> = {
   bool: { isVarint: true, zero: false, read: (cursor) => cursor.varint() !== 0n },
   int32: { isVarint: true, zero: 0, read: (cursor) => Number(BigInt.asIntN(32, cursor.varint())) },
   int64: { isVarint: true, zero: 0, read: (cursor) => plainNumber(BigInt.asIntN(64, cursor.varint())) },
-  string: ofLength('', goText),
-  bytes: ofLength('', base64),
-  Time: ofLength(null, (content) => timeText(content, 0)),
-  MicroTime: ofLength(null, (content) => timeText(content, 6)),
+  string: anyBytes(goText),
+  bytes: anyBytes(base64),
+  Time: time(0),
+  MicroTime: time(6),
   Quantity: ofLength('0', (content) => QUANTITY.decode(content).string || '0'),
   IntOrString: ofLength(0, (content) => {
     const { type, intVal, strVal } = INT_OR_STRING.decode(content);
     return type === 0n ? intVal : strVal;
   }),
   stringlist: ofLength([], (content) => STRING_LIST.decode(content).items),
-  FieldsV1: ofLength(null, rawValue),
-  RawExtension: ofLength(null, rawValue),
+  FieldsV1: RAW_JSON,
+  RawExtension: RAW_JSON,
 };
 
 export function plainNumber(value: bigint): number | bigint {
@@ -82,15 +99,20 @@ function rawValue(content: Uint8Array): JsonValue {
   }
 }
 
-/** Formats a time as RFC 3339 in UTC. Returns null for Go's zero time, which is stored as an empty message. */
-function timeText(content: Uint8Array, decimals: 0 | 6): string | null {
-  if (content.length === 0) return null;
+function decodeTime(content: Uint8Array, decimals: 0 | 6): { date: Date; micros: number } {
   const { seconds, nanos } = TIME.decode(content);
   const micros = decimals === 0 ? 0 : Math.trunc(nanos / 1000);
   const date = new Date((Number(seconds) + Math.floor(micros / 1e6)) * 1000);
   if (Number.isNaN(date.getTime())) {
     throw new CorruptError('proto.malformed', `${seconds} s since 1970 is not a valid time`);
   }
+  return { date, micros };
+}
+
+/** Formats a time as RFC 3339 in UTC. Returns null for Go's zero time, which is stored as an empty message. */
+function timeText(content: Uint8Array, decimals: 0 | 6): string | null {
+  if (content.length === 0) return null;
+  const { date, micros } = decodeTime(content, decimals);
   const rest = date.toISOString().slice(-'-01-01T00:00:00.000Z'.length, -'.000Z'.length);
   const fraction = decimals === 0 ? '' : `.${String(((micros % 1e6) + 1e6) % 1e6).padStart(6, '0')}`;
   return `${goYear(date.getUTCFullYear())}${rest}${fraction}Z`;

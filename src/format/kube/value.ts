@@ -9,7 +9,7 @@ import { type JsonObject, parseJson } from '../proto/json-ids.ts';
 import { message } from '../proto/message.ts';
 import { decodeEncryptedPrefix, isEncrypted } from './encrypted-prefix.ts';
 import { membersOf } from './members.ts';
-import { decodeKubeObject, emptyObject } from './object.ts';
+import { decodeKubeObject, emptyObject, type KeptPart } from './object.ts';
 import { isText, type RawField, readRawFields } from './raw-fields.ts';
 import { base64 } from './scalars.ts';
 import { kubeMessage } from './schema.ts';
@@ -63,9 +63,9 @@ const ENVELOPE = message('Unknown', {
 /** apiserver `kmsv2.EncryptedObject`. */
 const KMS_OBJECT = message('EncryptedObject', { keyId: text(2) });
 
-/** Decodes a value completely. */
-export function decodeKubeValue(value: Uint8Array): KubeValue {
-  const decoded = decode(value, { isWhole: true });
+/** Decodes a value completely. `object` may lack what lies outside the kept part. */
+export function decodeKubeValue(value: Uint8Array, kept?: KeptPart): KubeValue {
+  const decoded = decode(value, { isWhole: true, kept });
   if (decoded.problem === undefined && decoded.encoding !== 'binary') return decoded;
   // The fields end at the first malformed one, so none of them does not mean an empty object.
   const { fields = [], ...head } = decoded;
@@ -88,11 +88,13 @@ export function isMalformedKubeValue(value: Uint8Array): boolean {
 
 interface Depth {
   isWhole: boolean;
+  kept?: KeptPart | undefined;
 }
 
-function decode(value: Uint8Array, { isWhole }: Depth): KubeValue {
+function decode(value: Uint8Array, depth: Depth): KubeValue {
+  const { isWhole } = depth;
   const start = latin1(value, 0, Math.min(value.length, PROTOBUF_MAGIC.length));
-  if (start === PROTOBUF_MAGIC) return decodeProtobuf(value.subarray(PROTOBUF_MAGIC.length), isWhole);
+  if (start === PROTOBUF_MAGIC) return decodeProtobuf(value.subarray(PROTOBUF_MAGIC.length), depth);
   if (isEncrypted(value)) return describeEncrypted(value);
   const object = value[0] === OPENING_BRACE ? parseObject(value) : undefined;
   if (object) return { encoding: 'json', ...headOf(object), ...(isWhole ? { object } : {}) };
@@ -139,7 +141,7 @@ function attempt<T>(decode: () => T): Outcome<T> {
   }
 }
 
-function decodeProtobuf(bytes: Uint8Array, isWhole: boolean): KubeValue {
+function decodeProtobuf(bytes: Uint8Array, { isWhole, kept }: Depth): KubeValue {
   const { value: envelope, problem } = attempt(() => ENVELOPE.decode(bytes));
   if (!envelope) return { encoding: 'protobuf', ...(isWhole ? readRawFields(bytes) : {}), problem };
   const { apiVersion = '', kind = '' } = envelope.typeMeta ?? {};
@@ -147,7 +149,7 @@ function decodeProtobuf(bytes: Uint8Array, isWhole: boolean): KubeValue {
   const message = known && isWhole ? known : kubeMessage('any.Object')!;
   const object = Object.assign(emptyObject(), { apiVersion, kind });
   const strangers = new Set<string>();
-  const outcome = attempt(() => decodeKubeObject(message, envelope.raw, object, strangers));
+  const outcome = attempt(() => decodeKubeObject(message, envelope.raw, object, strangers, kept));
   const head: KubeHead = { encoding: 'protobuf', ...headOf(object) };
   // Decoding errors are reported only for known kinds, because an unknown kind may have no metadata field.
   if (known && outcome.problem !== undefined) head.problem = outcome.problem;

@@ -10,6 +10,7 @@ import {
   type RegistryKey,
   registryRoot,
 } from '../../format/kube/registry.ts';
+import type { KeptPart } from '../../format/kube/object.ts';
 import { decodeKubeValue, type KubeValue } from '../../format/kube/value.ts';
 import { findRegistryPrefix } from '../api-servers.ts';
 import { readState, type State, type StateOptions } from '../../recovery/state.ts';
@@ -111,8 +112,8 @@ export class KubeObjects {
   }
 
   /** Decodes a value. If the result has no `object`, the caller must pass it to {@link reportUnreadable} or list it. */
-  decode({ entry, bytes }: StoredObject): KubeValue {
-    return decodeKubeValue(bytes ?? this.state.readValue(entry));
+  decode({ entry, bytes }: StoredObject, kept?: KeptPart): KubeValue {
+    return decodeKubeValue(bytes ?? this.state.readValue(entry), kept);
   }
 
   /** Waits for the SHA-256 of a backup, and reports a mismatch or a damaged end of the file. */

@@ -1,6 +1,8 @@
 /** Checks that every fixture object decodes to the JSON of Kubernetes' Go types, and that decoding never throws. */
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
+import { membersOf } from '../../../src/format/kube/members.ts';
+import type { JsonObject } from '../../../src/format/proto/json-ids.ts';
 import { decodeKubeHead, decodeKubeValue, type KubeValue } from '../../../src/format/kube/value.ts';
 import { type MessageInit } from '../../../src/format/proto/field.ts';
 import { bytes, embed, text } from '../../../src/format/proto/field.ts';
@@ -161,4 +163,21 @@ test('never throws on damaged bytes', () => {
       `seed ${seed}, round ${round}`,
     );
   }
+});
+
+test('finds the same faults and the same kept fields, whichever part it keeps', () => {
+  const random = randomFor(SEED);
+  for (const { value } of VECTORS)
+    for (let round = 0; round < 5; round++) {
+      const changed = Buffer.from(value);
+      if (round > 0) changed[random.below(changed.length)] = random.below(256);
+      const { object: whole, ...facts } = decodeKubeValue(changed);
+      const { object: served, ...servedFacts } = decodeKubeValue(changed, 'served');
+      const { object: head, ...headFacts } = decodeKubeValue(changed, 'metadata');
+      assert.deepEqual([servedFacts, headFacts], [facts, facts]);
+      const shown = (object: typeof whole): JsonObject | undefined =>
+        object && { ...object, metadata: { ...membersOf(object['metadata']), managedFields: undefined } };
+      assert.deepEqual(shown(served), shown(whole));
+      assert.deepEqual(shown(head)?.['metadata'], shown(whole)?.['metadata']);
+    }
 });
