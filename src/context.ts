@@ -38,6 +38,8 @@ export interface Context {
   progress?: (label: string, options?: { isPreparation: boolean }) => ProgressSink;
   /** Receives the number of phases before the first one starts, if there are several. */
   expectPhases?: (count: number) => void;
+  /** Called before the start of a program that may prompt on the terminal. */
+  shareTerminal?: () => void;
   /** Receives a line for the operator. A `routine` line only says what was done, and `--quiet` omits it. */
   notice?: (line: string, kind?: 'routine') => void;
   /** Receives the content of an output named `-`. It must use the bytes before it returns, or throw. */
@@ -73,4 +75,9 @@ export function withDisplayNames(context: Context): Context {
     ...(progress && { progress: (label, options) => progress(names.withDisplayPaths(label), options) }),
     ...(notice && { notice: names.withDisplayPaths(notice) }),
   };
+}
+
+/** Shows a progress line with a running clock, until the next phase or output. */
+export function showWait({ progress }: Pick<Context, 'progress'>, label: string): void {
+  progress?.(label, { isPreparation: true })(0, 0);
 }

@@ -47,6 +47,7 @@ interface Comparison extends Coverage {
  * page, record or entry that does not decode.
  */
 export async function checkAgreement(subject: Subject): Promise<Comparison | undefined> {
+  using _ = subject.pacer.step('comparing with the WAL');
   const { schema, wal } = subject;
   // The database may end before the first WAL entry. That is valid while a database received from the leader is waiting
   // to replace it; see `datadir/start.ts`.

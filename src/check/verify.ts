@@ -185,6 +185,8 @@ class Pass {
     using digest = this.#layers.has('SHA-256') ? new DigestCheck(database) : undefined;
     this.#reportKnown();
     this.#checkSize(database);
+    // The walk is all the work for a backup, and only the first step for a member.
+    if (this.#hasWalCheck()) pacer.step('checking the pages');
     const state = await this.#walk(database, sinks, pacer);
     const isSealed = digest !== undefined && (await this.#checkDigest(database, digest));
     // Every row of a LevelDB has a checksum.

@@ -143,6 +143,7 @@ export class EffectiveWal {
   static async scan(segments: readonly Segment[], options: ScanOptions): Promise<EffectiveWal> {
     const { pacer, findings, onEvent } = options;
     const wal = new EffectiveWal(segments, options);
+    using _ = pacer.step('scanning the WAL');
     let count = 0;
     for (const event of wal.reader.events()) {
       onEvent?.(event);
@@ -152,7 +153,7 @@ export class EffectiveWal {
         if (!findings || !(error instanceof ToolError) || event.kind !== 'entry') throw error;
         findings({ ...findingOf(error), message: `entry ${event.index}: ${error.message}` });
       }
-      if (++count % 16 === 0 && pacer.isDue()) await pacer.yieldIfDue();
+      if (++count % 16 === 0 && pacer.isDue()) await pacer.yieldIfDue(count, 0, 'records');
     }
     wal.#confirmByIndexes();
     return wal;

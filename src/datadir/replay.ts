@@ -125,6 +125,7 @@ export async function replayEntries(
   const ambiguous: RejectedEntry[] = [];
   const disputed: RejectedEntry[] = [];
   let reapplication: Reapplication | undefined;
+  using _ = pacer.step('applying entries');
   for (const entry of select(applier)) {
     const { index, at } = entry;
     const usual = REPLAY_RULES[versionAt?.(index) ?? version];
@@ -160,7 +161,7 @@ export async function replayEntries(
       onMalformed(error, index);
       break;
     }
-    if (pacer.isDue()) await pacer.yieldIfDue();
+    if (pacer.isDue()) await pacer.yieldIfDue(index - from, 0, 'entries');
   }
   const to = applier.consistentIndex;
   return { from, to, counts, rejected, ambiguous, disputed, revisionBefore, revision: keys.revision };

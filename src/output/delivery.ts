@@ -65,7 +65,10 @@ export async function deliver(
 
 function sinkFor(to: Destination, verify: Content['verify'], context: Context): ArchiveSink {
   if ('file' in to) return fileSink(to, verify, context);
-  if ('command' in to) return new CommandInput(to.command, context);
+  if ('command' in to) {
+    context.shareTerminal?.();
+    return new CommandInput(to.command, context);
+  }
   return { write: to.write, finish: async () => {}, discard: async () => {} };
 }
 
@@ -79,6 +82,8 @@ function fileSink(to: FileDestination, verify: Content['verify'], { disk }: Cont
       size += bytes.length;
     },
     async finish(sha256) {
+      // This sync may be long, and must not block the progress line.
+      await disk.startSync(staged.fd);
       staged.seal();
       const found = await startSha256({ path: staged.temporary, length: size }).result;
       if (Buffer.compare(found, sha256) !== 0) {

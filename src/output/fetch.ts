@@ -56,6 +56,8 @@ export async function fetchSnapshot(options: FetchOptions, context: Context): Pr
   const pacer = new Pacer({ signal: context.signal, progress: context.progress?.('fetching') });
   const saved = await file.write(async (staged) => {
     const fetched = await receiveBackup(options, staged, pacer, context.signal);
+    pacer.step('syncing');
+    await context.disk.startSync(staged.fd);
     staged.seal();
     const report = await assertBackupUndamaged(staged.temporary, context).catch(async (error: unknown) => {
       // The SHA-256 was right on arrival, so a file in which it is wrong was damaged by this host's disk.

@@ -88,7 +88,10 @@ export class OutputFile {
       {
         unpackedBytes: sizeBytes,
         send: (write) => writeArchive([{ name, sizeBytes, chunks }], 'db.gz', write),
-        verify: (file) => assertReadsBack(file, [{ name, sha256: hash.digest('hex') }], this.#context.signal),
+        verify: (file) =>
+          assertReadsBack(file, [{ name, sha256: hash.digest('hex') }], this.#context.signal, {
+            progress: this.#context.progress?.('reading back'),
+          }),
       },
       this.#context,
     );

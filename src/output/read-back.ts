@@ -17,7 +17,7 @@ export async function assertReadsBack(
   path: string,
   expected: readonly ExpectedPart[],
   signal: AbortSignal | undefined,
-  stream: Pick<ReadPartsOptions, 'input' | 'identities'> = {},
+  stream: Pick<ReadPartsOptions, 'input' | 'identities' | 'progress'> = {},
 ): Promise<void> {
   const fail = (message: string): never => {
     throw new CorruptError('backup.digest', `the archive does not read back as it was written: ${message}`, {

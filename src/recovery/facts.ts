@@ -141,6 +141,7 @@ export class DatabaseFacts {
   }
 
   async #findLastPosition(pacer: Pacer): Promise<LastPosition> {
+    using _ = pacer.step('finding the last write');
     return (
       (await this.#awaitPass('position')) ??
       (await scanLastPosition({ source: this.source, pageSize: this.pageSize, pacer }))

@@ -91,6 +91,7 @@ export async function planRecovery(
   options: PlannerOptions,
   pacer: Pacer,
 ): Promise<RecoveryPlan> {
+  using _ = pacer.step('planning');
   const originIndex = ({ origin }: InputDatabase): number => origin!.consistentIndex;
   const hasOwnHistory = wals.length > 0 || databases.some(({ live }) => live);
   const [earlier] = derived.filter(({ origin }) => !isEdited(origin) || !hasOwnHistory).sort(byOrigin);

@@ -249,12 +249,13 @@ async function tryMember(
 ): Promise<MemberPlan | undefined> {
   // A single file needs no planner, so it is loaded only here.
   const { planMember } = await import('./member-state.ts');
+  const { signal, progress } = input.context;
   try {
     // The search for a point reads other keys too.
     return await planMember(
       [input],
       { shown: until ? undefined : shown },
-      new Pacer({ signal: input.context.signal }),
+      new Pacer({ signal, progress: progress?.(`reading ${input.name}`, { isPreparation: true }) }),
     );
   } catch (error) {
     if (!isDataError(error) || error instanceof UnsupportedError || !isThere(input.files.database))

@@ -38,6 +38,7 @@ export function hashPair(key: Uint8Array, value: Uint8Array): HashedPair {
 }
 
 export async function hashPuts(entries: Iterable<WalEntry>, pacer: Pacer): Promise<HashedPut[]> {
+  using _ = pacer.step('hashing the WAL');
   const puts: HashedPut[] = [];
   for (const entry of entries) {
     const { index } = entry;

@@ -86,6 +86,7 @@ export async function surveyTree(
   pacer: Pacer,
   onLeaf?: (leaf: Page) => void,
 ): Promise<TreeSurvey> {
+  using _ = pacer.step('checking the pages');
   const survey: TreeSurvey = {};
   try {
     survey.located = await locate(source, pacer, survey, (leaf) => survey.damage ?? onLeaf?.(leaf));

@@ -83,7 +83,7 @@ function bytesRead(): number {
   }
 }
 
-function progressOnTerminal(): Pick<Context, 'progress' | 'expectPhases'> {
+function progressOnTerminal(): Pick<Context, 'progress' | 'expectPhases' | 'shareTerminal'> {
   if (!isTerminalOutput(STDERR)) return {};
   const progress = new Progress({
     write: writeProgress,
@@ -95,5 +95,6 @@ function progressOnTerminal(): Pick<Context, 'progress' | 'expectPhases'> {
   return {
     progress: (label, options) => progress.start(escapeControls(label), options),
     expectPhases: (count) => progress.expect(count),
+    shareTerminal: () => progress.shareTerminal(),
   };
 }

@@ -14,7 +14,7 @@ const TICK_MS = 250;
 const RATE_WINDOW_MS = 2000;
 /** An amount is outdated once the job has gone on for this long without one. */
 const AMOUNT_AGE_MS_MAX = 1000;
-/** The number of steps is unknown, so each takes this part of what is left of its phase's share. */
+/** The number of steps is unknown, so each new one takes this part of what is left of its phase's share. */
 const STEP_SHARE = 1 / 4;
 const BAR_WIDTH = 10;
 /** A narrower terminal gets only the percentage, so that the name of the phase fits. */
@@ -57,6 +57,7 @@ export class Progress {
   readonly #options: ProgressOptions;
   readonly #beganAt: number;
   #isShown = false;
+  #isTerminalShared = false;
   #drawnAt = -Infinity;
   #phaseCount: number | undefined;
   #startedCount = 0;
@@ -75,17 +76,22 @@ export class Progress {
     this.#phaseCount ??= phaseCount;
   }
 
-  /** Starts a phase. One that only prepares an input has no share of the bar. */
+  /** Starts a phase. One that only prepares an input has no share of the bar, which appears with the first other one. */
   start(label: string, { isPreparation = false } = {}): ProgressSink {
     const index = isPreparation ? Infinity : this.#startedCount++;
     const count = this.#phaseCount ?? 1;
     const [from, to] = index < count ? [index / count, (index + 1) / count] : [0, 0];
     let activity = newActivity({ label, step: undefined, from, to });
-    this.#follow(activity);
+    // The source of an input, such as ssh before a pipe, may prompt on the terminal until its first bytes arrive.
+    if (isPreparation) this.wipe();
+    else this.#follow(activity);
+    const seenSteps = new Set<string | undefined>();
     return (done, total, { step, unit }: ProgressDetail = { unit: 'bytes' }) => {
       if (step !== activity.step) {
         const reached = Math.min(to, Math.max(from, this.#part, activity.step ? activity.to : 0));
-        const end = step === undefined ? to : reached + (to - reached) * STEP_SHARE;
+        const share = seenSteps.has(step) ? 0 : STEP_SHARE;
+        const end = step === undefined ? to : reached + (to - reached) * share;
+        seenSteps.add(step);
         activity = newActivity({ label, step, from: reached, to: end });
       }
       record(activity, { done, total, unit, reportedAt: this.#options.now() });
@@ -94,6 +100,12 @@ export class Progress {
       this.#follow(activity);
       this.#drawIfDue();
     };
+  }
+
+  /** Stops the timer for good, because another program may prompt on the terminal while the command waits for it. */
+  shareTerminal(): void {
+    this.#isTerminalShared = true;
+    this.wipe();
   }
 
   /** Clears the line. The next phase or report draws it again. */
@@ -107,7 +119,7 @@ export class Progress {
 
   #follow(activity: Activity): void {
     this.#current = activity;
-    this.#timer ??= setInterval(() => this.#drawIfDue(), TICK_MS).unref();
+    if (!this.#isTerminalShared) this.#timer ??= setInterval(() => this.#drawIfDue(), TICK_MS).unref();
   }
 
   /** A wrapped line cannot be cleared, so the text is shortened to fit. */
@@ -122,7 +134,8 @@ export class Progress {
     const bar = '='.repeat(Math.round(this.#part * BAR_WIDTH)).padEnd(BAR_WIDTH);
     // A command that still draws the line is not done.
     const percent = String(Math.min(99, Math.floor(this.#part * 100))).padStart(2);
-    const start = `${width < BAR_COLUMNS_MIN ? '' : `[${bar}] `}${percent}%  `;
+    const gauge = `${width < BAR_COLUMNS_MIN ? '' : `[${bar}] `}${percent}%  `;
+    const start = this.#startedCount > 0 ? gauge : '';
     const end = `  ${clock((now - this.#beganAt) / 1000)}`;
     const text = fit(activity, amounts, width - start.length - end.length);
     this.#isShown = true;

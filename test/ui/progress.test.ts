@@ -80,9 +80,9 @@ test('gives each phase a share of one bar, which never moves back', (t) => {
   advance('writing', 1, 2);
   advance('unexpected', 1, 10);
   assert.deepEqual(
-    written.map((line) => line.replace(/.*\] +/s, '')),
+    written.filter((line) => line !== WIPE).map((line) => line.replace(/.*\] +/s, '')),
     [
-      '0%  downloading  4.0 kB  1s',
+      `${WIPE}downloading  4.0 kB  1s`,
       '50%  reading  20 B  2s',
       '50%  unpacking  1 B of 4 B  3s',
       '75%  writing  1 B of 2 B  4s',
@@ -113,6 +113,18 @@ test('leaves a prompt alone until the next report', (t) => {
   report(1, 2);
   wait(1000);
   assert.match(written.at(-1)!, /verifying .* 13s$/);
+});
+
+test('leaves the prompt of another program alone', (t) => {
+  const { progress, written, wait } = recorder(t);
+  progress.start('unpacking -', { isPreparation: true });
+  wait(5000);
+  assert.deepEqual(written, []);
+  const report = progress.start('bundling');
+  progress.shareTerminal();
+  report(1, 2);
+  wait(5000);
+  assert.equal(written.length, 1);
 });
 
 test('shows the steps of a pacer with their units, and moves the bar with each', async (t) => {

@@ -78,7 +78,7 @@ export interface CreateReport {
 /** Creates a bundle without modifying the input. An output file appears only when it is complete. */
 export async function createBundle(options: CreateOptions, context: Context): Promise<CreateReport> {
   const [path, ...more] = options.paths;
-  context.expectPhases?.(options.server ? 3 : 2);
+  context.expectPhases?.(options.server ? 4 : 3);
   if ('file' in options.to) {
     assertAbsent(options.to.file);
     assertOutside(options.to.file, ...options.paths);
@@ -126,7 +126,8 @@ async function create(options: CreateOptions, context: Context, opened?: OpenedI
         await writeArchive(files, container, write);
         if (readMemberFingerprint(contents.input) !== fingerprint) throw changed(source);
       },
-      verify: (file: string) => assertReadsBack(file, files, context.signal),
+      verify: (file: string) =>
+        assertReadsBack(file, files, context.signal, { progress: context.progress?.('reading back') }),
     };
     const written = await deliver(to, content, context);
     return { manifest: contents.manifest, ...written, tookMs: performance.now() - began };

@@ -95,13 +95,17 @@ export async function checkDisk(
 }
 
 /** Returns the milliseconds of each sync. The file keeps its name meanwhile, because btrfs does not sync one without. */
-async function timeSyncs(directory: string, deadline: number, { disk, signal }: Context): Promise<number[]> {
+async function timeSyncs(
+  directory: string,
+  deadline: number,
+  { disk, signal, progress }: Context,
+): Promise<number[]> {
   const file = stageFile(disk, join(directory, 'check-disk'));
   using _ = stagedList(file);
   // etcd sets the size of a segment in advance too, so a sync need not store a new one.
   disk.truncate(file.fd, SEGMENT_SIZE);
   disk.sync(file.fd);
-  const pacer = new Pacer({ signal });
+  const pacer = new Pacer({ signal, progress: progress?.('timing syncs') });
   const times: number[] = [];
   let slowCount = 0;
   for (let offset = 0; offset + WRITE_SIZE <= SEGMENT_SIZE; offset += WRITE_SIZE) {
@@ -114,7 +118,7 @@ async function timeSyncs(directory: string, deadline: number, { disk, signal }: 
     if (end - start > P99_MS_MAX.WAL) slowCount++;
     const isDecided = times.length >= WRITES_MIN || slowCount >= SLOW_WRITES_ENOUGH;
     if (isDecided && end >= deadline) break;
-    await pacer.yieldIfDue();
+    await pacer.yieldIfDue(offset + WRITE_SIZE);
   }
   return times;
 }

@@ -49,7 +49,7 @@ export async function kvEvents(
     assertHeldRevision(to ?? 0, { current, compactRevision, flag: '--to-rev' });
     const isWanted = keyFilter(range);
     const previous = new PreviousRecords(state);
-    const pacer = new Pacer({ signal: context.signal });
+    const pacer = new Pacer({ signal: context.signal, progress: context.progress?.('reading') });
     const end = { to: encodeRevision((to || current) + 1, 0) };
     await eachRecord(
       rows,

@@ -59,7 +59,7 @@ export async function kvGet(
   const request = buildRequest(key, options);
   const range = scanOf(request);
   return await readInput(path, { ...options, shown: range }, context, async (state) => {
-    const pacer = new Pacer({ signal: context.signal });
+    const pacer = new Pacer({ signal: context.signal, progress: context.progress?.('reading') });
     const { disk } = context;
     const header = readHeader(state);
     using directory = await KeyDirectory.read(state.rows, { disk, pacer, report: state.report, range });

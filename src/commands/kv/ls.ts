@@ -44,7 +44,7 @@ export async function kvLs(
   const end = prefixEnd(prefix);
   const range = { from: prefix, to: end.length === 0 ? undefined : end };
   await readInput(path, { ...options, shown: range }, context, async ({ rows, report }) => {
-    const pacer = new Pacer({ signal });
+    const pacer = new Pacer({ signal, progress: context.progress?.('reading') });
     using directory = await KeyDirectory.read(rows, { disk, pacer, range, report });
     const totals = new Totals();
     const counted = new PathWalk(prefix.length, levelMax);

@@ -41,7 +41,7 @@ export async function leaseLs(
 ): Promise<void> {
   const { disk, signal } = context;
   await readState(path, { walDir, report, takesNewest: true }, context, async ({ rows }) => {
-    const pacer = new Pacer({ signal });
+    const pacer = new Pacer({ signal, progress: context.progress?.('reading') });
     const ids = new LeaseIdSet();
     for (const { id } of readLeases(rows, report)) {
       const { leaseLow, leaseHigh } = leaseWords(id);

@@ -33,7 +33,7 @@ import type { ExamineOptions } from '../../host/options.ts';
 import { apiServerOf, parkedPathOf, POD_MANIFEST_NAME } from '../../host/readers/static-pod.ts';
 import { holdService, runServiceCommands, startCommands } from '../../host/service.ts';
 import { listOtherManifests, RESTART_RUNNING_KUBELET } from '../../host/services/pod.ts';
-import type { Context } from '../../context.ts';
+import { type Context, showWait } from '../../context.ts';
 import { type DiagnosisOptions, findDiagnosedHost, readDiagnosisOptions } from '../../host/doctor/examine.ts';
 import { STOP_VERSION } from '../../host/doctor/gather/stop.ts';
 import { type Hint, step } from '../../base/text/step.ts';
@@ -227,6 +227,7 @@ export class LocalMember {
       this.#assertTimeLeft(reason, { endMs, hint });
       if (!shown.has(reason)) notice?.(`  waiting: ${reason}`, 'routine');
       shown.add(reason);
+      showWait(this.#context, 'waiting');
       await sleep(POLL_MS);
     }
   }
@@ -317,6 +318,7 @@ export class LocalMember {
     const restartKubelet = (): Promise<void> => runServiceCommands([RESTART_RUNNING_KUBELET]);
     const wait = (durationMs: number): Promise<void> => {
       this.#assertTimeLeft('the pods have not ended');
+      showWait(this.#context, 'waiting for the pods to end');
       return sleep(durationMs);
     };
     return endPods(openParkedPods(root, manifests, { restartKubelet, sleep: wait }), this.#context.notice);

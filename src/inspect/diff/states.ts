@@ -71,7 +71,7 @@ export async function diffStates(
   options: DiffStatesOptions,
   context: Context,
 ): Promise<DiffReport> {
-  context.expectPhases?.(2);
+  context.expectPhases?.(3);
   const details = options.values ? (await import('../value-diff/values.ts')).diffValues : undefined;
   const needsRegistry = Boolean(options.namespace || options.printer?.groupsObjects);
   return await readSides(
@@ -82,12 +82,12 @@ export async function diffStates(
       const auth = findAuthChanges([before, after], { ...options, until: sides.before.until }, context);
       for (const change of auth ?? []) options.onAuthChange?.(change);
       const compareKey = comparison(before.state, after.state, { ignoreLease: options.ignoreLease, details });
-      const pacer = new Pacer({ signal: context.signal });
+      const pacer = new Pacer({ signal: context.signal, progress: context.progress?.('comparing') });
       const same = untouchedCount;
       const counts = { before: same, after: same, ...noChanges(), same, rewritten: 0 };
       let count = 0;
       for (const pair of pairs) {
-        if (++count % KEYS_A_LOOK === 0 && pacer.isDue()) await pacer.yieldIfDue();
+        if (++count % KEYS_A_LOOK === 0 && pacer.isDue()) await pacer.yieldIfDue(count, 0, 'keys');
         if (pair.before) counts.before++;
         if (pair.after) counts.after++;
         const change = compareKey(pair);

@@ -9,7 +9,7 @@ import { isLockedByOther, type Lock, lockExclusive, type LockOptions } from '../
 import { type FileIdentity, readFileIdentity, findWriterPids } from '../../base/fs/open-file-holders.ts';
 import { RefusedError, ToolError, UsageError } from '../../errors.ts';
 import { parseReceivedName } from '../../format/snap/file.ts';
-import type { Context } from '../../context.ts';
+import { type Context, showWait } from '../../context.ts';
 import { levelLockPath } from '../../datadir/locate.ts';
 import { engineAt } from '../../store/backend/engine-name.ts';
 
@@ -42,11 +42,14 @@ export function assertNothingReceived(snapDir: string, consistentIndex = 0): voi
 export async function lockDatabase(
   path: string,
   options: Pick<LockOptions, 'timeoutMs' | 'noLock'>,
-  { log, signal }: Context,
+  context: Context,
 ): Promise<Lock> {
+  const { log, signal } = context;
   const file = readFileIdentity(path);
-  const onWait = (): void =>
+  const onWait = (): void => {
     log.warn({}, `waiting for etcd to close and release its lock on ${JSON.stringify(path)}`);
+    showWait(context, 'waiting for the lock');
+  };
   const lock = await lockExclusive(path, { ...options, signal, onWait });
   try {
     if (readFileIdentity(path)?.ino !== file?.ino) {

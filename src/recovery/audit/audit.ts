@@ -76,6 +76,7 @@ export async function auditResult(
   context: Pick<AuditCase, 'disk'> & { facts: InputFacts; unreadable?: readonly string[] },
 ): Promise<Audit> {
   const { unreadable = [], facts } = context;
+  using _ = facts.pacer.step('auditing');
   // One damaged file cannot confirm or contradict what was salvaged from it.
   const isAlone = !claim.source && inputs.length === 1 && inputs[0]!.isFile && unreadable.length === 0;
   return isAlone ? await auditAlone(claim, inputs[0]!, facts) : await auditInputs(claim, inputs, context);

@@ -40,6 +40,7 @@ export class RecoveryInputs {
 
   /** Reads every WAL, and the small buckets of every database. Throws `lock.held` if etcd is running on an input. */
   static async read(inputs: readonly OpenedInput[], facts: InputFacts): Promise<RecoveryInputs> {
+    using _ = facts.pacer.step('opening the inputs');
     const recoveryInputs = new RecoveryInputs();
     const walDirs = inputs.flatMap((input) => (input.isFile ? [] : resolve(input.walFiles.walDir)));
     // Inputs of equal rank are sorted by name, so that the order of the arguments does not change the result.

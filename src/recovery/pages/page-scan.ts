@@ -66,6 +66,7 @@ export async function scanRecords(
   skipped: Uint8Array,
   { settledRevision, isObsolete }: ScanFilter,
 ): Promise<Pick<TreeLeaves, 'records' | 'continuations'>> {
+  using _ = file.pacer.step('scanning the pages');
   const reader = new LeafReader(origin);
   const found = new RecordList();
   const continuations: TreeLeaves['continuations'] = [];

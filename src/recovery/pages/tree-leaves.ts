@@ -73,6 +73,7 @@ export async function readLeaves(
       damage: undefined,
     };
   const lostKey = new RecordView();
+  let doneBytes = 0;
   let holeStart: number | undefined;
   let hasSkippedPage = false;
   let hasStalePage = false;
@@ -121,7 +122,8 @@ export async function readLeaves(
     if (first && holeStart !== undefined) appendRange(holes, holeStart, first.main - Number(first.sub === 0));
     holeStart = undefined;
     if (!leaf.isInline) usedPages.fill(1, leaf.id, leaf.id + Math.ceil(leaf.usedSize / pageSize));
-    if (pacer.isDue()) await pacer.yieldIfDue(leaf.offset, tree.source.size);
+    doneBytes += leaf.size;
+    if (pacer.isDue()) await pacer.yieldIfDue(doneBytes, tree.source.size);
   }
   if (holeStart !== undefined || tree.isOpenEnded)
     appendRange(holes, holeStart ?? (records.last?.main ?? 0) + 1, Infinity);

@@ -102,6 +102,7 @@ export function partialRevisions(set: RecordSet, after: number, upTo: number): R
 
 export async function repairHistory(job: RepairJob): Promise<Repaired> {
   const { set, revision, confirmed, keepsGaps, pacer } = job;
+  using _ = pacer.step('repairing the history');
   const { records } = set;
   const end = records.partitionPoint(({ main }) => main <= revision);
   const lost = subtractRanges(lostRevisions(records, job.compactRevision, revision), confirmed);
@@ -125,7 +126,7 @@ export async function repairHistory(job: RepairJob): Promise<Repaired> {
   const newestAt: number[] = [];
   const [view, reader] = [new RecordView(), new FoundValueReader(records, end)];
   for (let at = 0; at < end; at++) {
-    if (at % RECORDS_PER_PACER_CHECK === 0 && pacer.isDue()) await pacer.yieldIfDue();
+    if (at % RECORDS_PER_PACER_CHECK === 0 && pacer.isDue()) await pacer.yieldIfDue(at, end, 'records');
     const record = records.get(at)!;
     const doubtBefore = record.doubt;
     decodeRecord(record, view, reader, at);
@@ -168,7 +169,7 @@ export async function repairHistory(job: RepairJob): Promise<Repaired> {
 
   const newest = new RecordList();
   for (let id = 0; id < keys.idCount; id++) {
-    if (id % RECORDS_PER_PACER_CHECK === 0 && pacer.isDue()) await pacer.yieldIfDue();
+    if (id % RECORDS_PER_PACER_CHECK === 0 && pacer.isDue()) await pacer.yieldIfDue(id, keys.idCount, 'keys');
     newest.push(records.get(newestAt[id]!)!);
     if (keys.seek(id, compactRevision))
       marks[keys.isNewest ? newestAt[id]! : records.indexOf(keys)] = CURRENT;

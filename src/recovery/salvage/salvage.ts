@@ -114,6 +114,7 @@ interface HistoryEnd {
 
 /** Returns undefined if the databases hold no record and no tree. */
 export async function salvage(job: SalvageJob): Promise<Salvaged | undefined> {
+  using _ = job.pacer.step('salvaging records');
   const salvaged = await salvageRecords(job);
   // The records that the result does not keep are usually most of them.
   if (job.databases.some(({ file }) => file.size > LARGE_FILE_BYTES)) collectGarbage();
