@@ -9,7 +9,7 @@
  *   npm run bench -- --table disk [--runs N]
  *
  * `--members` takes a folder with `a.etcd`, `b.etcd`, `c.etcd`, `before.etcd` and `inside.etcd`; see `recovery-inputs.ts`.
- * `--baseline` takes another built checkout of etcdkit, which is measured beside this one and gives the floor.
+ * `--baseline` takes another built checkout of etcdkit, which is measured beside this one.
  * `--only` takes a part of a job's name. Real etcd creates the databases, which are kept in the oracle's cache.
  */
 import { mkdtempSync, rmSync } from 'node:fs';
@@ -151,7 +151,7 @@ async function runOnMembers(): Promise<void> {
   const places = { members, scratch, root: projectRoot(), baseline: values.baseline };
   try {
     say(titleOf(members, runs));
-    for await (const line of memberTable(places, { only: values.only, runs, setCache })) say(line);
+    for (const line of await memberTable(places, { only: values.only, runs, setCache })) say(line);
   } finally {
     rmSync(scratch, { recursive: true, force: true });
   }

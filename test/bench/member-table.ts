@@ -1,7 +1,7 @@
-/** The table `member`: the commands of a disaster on a member that was written as Kubernetes writes, in CPU seconds. */
+/** The table `member`: the commands of a disaster on a member that was written as Kubernetes writes, in wall seconds. */
 import { cpSync, existsSync, mkdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { program } from '../oracle/cache.ts';
+import { type Build, program } from '../oracle/cache.ts';
 import { startEtcd } from '../oracle/etcd.ts';
 import { type BenchCommand, DAMAGED, measure, type Measurement, median } from './measure.ts';
 import { HOLES } from './recovery-inputs.ts';
@@ -13,7 +13,7 @@ export interface MemberPlaces {
   scratch: string;
   /** Checkout of the build to measure. */
   root: string;
-  /** Checkout of another build, which is measured beside it and gives the floor. */
+  /** Checkout of another build, which is measured beside it. */
   baseline: string | undefined;
 }
 
@@ -25,26 +25,23 @@ interface TableOptions {
   setCache: (path: string) => void;
 }
 
-/** The CPU time that a row may take: a multiple of the floor, of itself in the other build, or of another row. */
+/** The time that a row may take, as a multiple of another row. */
 interface Target {
   factor: number;
   of: string;
-  /** Compares the wall time instead. */
-  isWall?: boolean;
 }
 
 /** A command for the build in a checkout, or the names of the rows whose sum it is. */
-type Row = { name: string; target?: Target } & (
+type Row = { name: string; target?: Target; isOfEtcdutl?: boolean } & (
   | { command: (root: string) => BenchCommand }
   | { parts: string[] }
 );
 
-const [FLOOR, BASELINE] = ['the floor', 'the baseline'];
-const [VERIFY, DEFRAG, ETCDUTL] = ['verify, healthy', 'defrag, healthy', 'etcdutl 3.7 migrate'];
-const MIGRATE = 'migrate of a single member to 3.7';
+const [VERIFY, DEFRAG, FLOOR] = ['verify, healthy', 'defrag, healthy', 'verify plus defrag'];
+const [THEIR_DEFRAG, THEIR_MIGRATE] = ['etcdutl 3.6 defrag', 'etcdutl 3.7 migrate'];
 
-const TABLE_HEAD = `| job | CPU, s | wall, s | peak, MB | × floor | baseline CPU, s | baseline peak, MB | ratio | target |
-|---|--:|--:|--:|--:|--:|--:|--:|---|`;
+const TABLE_HEAD = `| job | s | CPU, s | peak, MB | ratio | target | baseline, s | baseline peak, MB |
+|---|--:|--:|--:|--:|---|--:|--:|`;
 
 /** Returns the builder of commands that read `reads`. Each run begins with an empty directory `out`. */
 function commandsOf({ scratch }: MemberPlaces, { setCache }: TableOptions) {
@@ -92,12 +89,8 @@ function rowsOf(places: MemberPlaces, options: TableOptions, single: string): Ro
       return prepared(etcdkit(root, args), [rescued, damaged]);
     };
     const steps: Row[] = [
-      {
-        name: 'verify',
-        command: reading([damaged], ['verify', damaged], DAMAGED),
-        target: { factor: 1, of: VERIFY },
-      },
-      { name: 'recover -o', command: reading([damaged], recover(output), exitCode), target: floors(2) },
+      { name: 'verify', command: reading([damaged], ['verify', damaged], DAMAGED) },
+      { name: 'recover -o', command: reading([damaged], recover(output), exitCode) },
       { name: 'restore --all-members --old-data-dir', command: restore },
     ].map((row) => ({ ...row, name: `${row.name}, ${description}` }));
     return [
@@ -105,7 +98,7 @@ function rowsOf(places: MemberPlaces, options: TableOptions, single: string): Ro
       {
         name: `the three steps, ${description}`,
         parts: steps.map((step) => step.name),
-        target: { factor: 0.25, of: BASELINE },
+        target: { factor: 3, of: THEIR_DEFRAG },
       },
       {
         name: `recover -o of three members, ${description}`,
@@ -116,7 +109,12 @@ function rowsOf(places: MemberPlaces, options: TableOptions, single: string): Ro
   };
 
   const migrate = ['migrate', `--data-dir=${copy}`, '--target-version=3.7'];
-  const { file, args } = program('3.7', 'etcdutl');
+  const etcdutl = (name: string, version: Build, flags: string[], input: string): Row => {
+    const { file, args } = program(version, 'etcdutl');
+    const command = { label: name, file, args: [...args, ...flags] };
+    return { name, isOfEtcdutl: true, command: () => prepared(command, [copy], input) };
+  };
+  const readerTarget = { factor: 0.5, of: VERIFY };
   return [
     { name: VERIFY, command: reading([healthy], ['verify', healthy]) },
     {
@@ -124,6 +122,13 @@ function rowsOf(places: MemberPlaces, options: TableOptions, single: string): Ro
       command: (root) => prepared(etcdkit(root, ['defrag', '--data-dir', copy]), [copy], healthy),
     },
     { name: FLOOR, parts: [VERIFY, DEFRAG] },
+    etcdutl(THEIR_DEFRAG, '3.6', ['defrag', '--data-dir', copy], healthy),
+    {
+      name: 'kv get of one key',
+      command: reading([healthy], ['kv', 'get', healthy, 'compact_rev_key']),
+      target: readerTarget,
+    },
+    { name: 'member ls', command: reading([healthy], ['member', 'ls', healthy]), target: readerTarget },
     {
       name: 'recover -o, healthy',
       command: reading([healthy], ['recover', healthy, '-o', output]),
@@ -132,7 +137,12 @@ function rowsOf(places: MemberPlaces, options: TableOptions, single: string): Ro
     {
       name: 'save, healthy',
       command: reading([healthy], ['save', '--data-dir', healthy, '-o', output]),
-      target: floors(2),
+      target: floors(1.25),
+    },
+    {
+      name: 'edit --compact, healthy',
+      command: reading([healthy], ['edit', healthy, '--compact', '-o', output]),
+      target: floors(1.25),
     },
     {
       name: 'restore DIR, healthy',
@@ -140,24 +150,21 @@ function rowsOf(places: MemberPlaces, options: TableOptions, single: string): Ro
       target: floors(2),
     },
     ...HOLES.flatMap(rowsOfHole),
+    etcdutl(THEIR_MIGRATE, '3.7', migrate, single),
     {
-      name: ETCDUTL,
-      command: () => prepared({ label: ETCDUTL, file, args: [...args, ...migrate] }, [copy], single),
-    },
-    {
-      name: MIGRATE,
+      name: 'migrate of a single member to 3.7',
       command: (root) => prepared(etcdkit(root, migrate), [copy], single),
-      target: { factor: 1.2, of: ETCDUTL, isWall: true },
+      target: { factor: 1.2, of: THEIR_MIGRATE },
     },
   ];
 }
 
 /** Returns the rows that match, with those that they need. */
 function select(rows: readonly Row[], only: string): Row[] {
-  const names = new Set([FLOOR]);
+  const names = new Set<string>();
   for (const row of rows.toReversed()) {
     if (!row.name.includes(only) && !names.has(row.name)) continue;
-    for (const name of [row.name, row.target?.of ?? FLOOR, ...('parts' in row ? row.parts : [])])
+    for (const name of [row.name, row.target?.of ?? row.name, ...('parts' in row ? row.parts : [])])
       names.add(name);
   }
   return rows.filter(({ name }) => names.has(name));
@@ -174,64 +181,48 @@ function combine(measurements: readonly Measurement[], ofTimes: (times: number[]
 
 const sum = (values: number[]): number => values.reduce((total, value) => total + value, 0);
 
-/** The measurements of each row: that of our build, and then that of the baseline, if there is one. */
-type Results = Map<string, Measurement[]>;
+/** The measurement of each row in one round, for one build. */
+type Round = Map<string, Measurement>;
 
-function measureRow(row: Row, roots: readonly string[], runs: number, results: Results): Measurement[] {
-  if ('parts' in row)
-    return roots.map((_, i) =>
-      combine(
-        row.parts.map((name) => results.get(name)![i]!),
-        sum,
-      ),
-    );
-  const rounds = Array.from({ length: runs }, () => roots.map((root) => measure(row.command(root))));
-  return roots.map((_, i) =>
-    combine(
-      rounds.map((round) => round[i]!),
-      median,
-    ),
-  );
+/** Measures each row once for each build. */
+function measureRound(rows: readonly Row[], roots: readonly string[]): Round[] {
+  const rounds = roots.map((): Round => new Map());
+  for (const row of rows)
+    for (const [i, round] of rounds.slice(0, row.isOfEtcdutl ? 1 : undefined).entries()) {
+      const parts =
+        'parts' in row ? row.parts.map((name) => round.get(name)!) : [measure(row.command(roots[i]!))];
+      round.set(row.name, combine(parts, sum));
+    }
+  return rounds;
 }
 
-function lineOf({ name, target }: Row, results: Results): string {
-  const [ours, baseline] = results.get(name) as [Measurement, Measurement?];
-  const floor = results.get(FLOOR)!.at(-1);
-  const reference =
-    target && ({ [FLOOR]: floor, [BASELINE]: baseline }[target.of] ?? results.get(target.of)?.[0]);
-  const ratioTo = (other?: Measurement, time: 'cpuSeconds' | 'wallSeconds' = 'cpuSeconds'): string =>
-    other ? (ours[time] / other[time]).toFixed(2) : '';
-  const peakOf = (one?: Measurement): string => (one?.peakBytes ? (one.peakBytes / 1e6).toFixed(0) : '');
-  const cells = [
-    name,
-    ours.cpuSeconds.toFixed(1),
-    ours.wallSeconds.toFixed(1),
-    peakOf(ours),
-    ratioTo(floor),
-    baseline?.cpuSeconds.toFixed(1) ?? '',
-    peakOf(baseline),
-    ratioTo(reference, target?.isWall ? 'wallSeconds' : 'cpuSeconds'),
-    target ? `≤ ${target.factor} × ${target.of}${target.isWall ? ', in wall time' : ''}` : '',
-  ];
-  return `| ${cells.join(' | ')} |`;
+function lineOf({ name, target }: Row, ours: readonly Round[], baseline: readonly Round[]): string {
+  const cellsOf = (rounds: readonly Round[]): string[] => {
+    const measurements = rounds.flatMap((round) => round.get(name) ?? []);
+    if (measurements.length === 0) return ['', '', ''];
+    const { wallSeconds, cpuSeconds, peakBytes = Number.NaN } = combine(measurements, median);
+    return [wallSeconds.toFixed(2), cpuSeconds.toFixed(2), (peakBytes / 1e6).toFixed(0)];
+  };
+  const ratioIn = (round: Round, other: string): number =>
+    round.get(name)!.wallSeconds / round.get(other)!.wallSeconds;
+  const comparison = target
+    ? [median(ours.map((round) => ratioIn(round, target.of))).toFixed(2), `≤ ${target.factor} × ${target.of}`]
+    : ['', ''];
+  const [baselineSeconds, , baselinePeak] = cellsOf(baseline);
+  return `| ${[name, ...cellsOf(ours), ...comparison, baselineSeconds, baselinePeak].join(' | ')} |`;
 }
 
-/** Measures the rows, and yields the lines of the table. The floor is `verify` plus `defrag` of the healthy member. */
-export async function* memberTable(places: MemberPlaces, options: TableOptions): AsyncGenerator<string> {
+/** Measures all rows in turn, several times, and returns the lines of the table. */
+export async function memberTable(places: MemberPlaces, options: TableOptions): Promise<string[]> {
   const { members, scratch, root, baseline } = places;
   const single = join(scratch, 'single.etcd');
   const rows = select(rowsOf(places, options, single), options.only);
-  const results: Results = new Map();
-  yield TABLE_HEAD;
-  for (const [i, row] of rows.entries()) {
-    if (row.name === ETCDUTL) {
-      cpSync(join(members, 'a.etcd'), single, { recursive: true });
-      await (await startEtcd('3.6', { name: 'a', dataDir: single, forceNewCluster: true })).stop();
-    }
-    const roots = baseline === undefined || row.name === ETCDUTL ? [root] : [root, baseline];
-    results.set(row.name, measureRow(row, roots, options.runs, results));
-    // The parts of the floor wait for it.
-    if (!results.has(FLOOR)) continue;
-    for (const one of rows.slice(row.name === FLOOR ? 0 : i, i + 1)) yield lineOf(one, results);
+  if (rows.some(({ name }) => name === THEIR_MIGRATE)) {
+    cpSync(join(members, 'a.etcd'), single, { recursive: true });
+    await (await startEtcd('3.6', { name: 'a', dataDir: single, forceNewCluster: true })).stop();
   }
+  const roots = baseline === undefined ? [root] : [root, baseline];
+  const runs = Array.from({ length: options.runs }, () => measureRound(rows, roots));
+  const roundsOf = (index: number): Round[] => runs.flatMap((rounds) => rounds[index] ?? []);
+  return [TABLE_HEAD, ...rows.map((row) => lineOf(row, roundsOf(0), roundsOf(1)))];
 }

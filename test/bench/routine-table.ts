@@ -3,7 +3,8 @@ import { mkdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { program } from '../oracle/cache.ts';
 import { type EtcdServer, startEtcd } from '../oracle/etcd.ts';
-import { type BenchCommand, measure, type Measurement, median } from './measure.ts';
+import { type BenchCommand, DAMAGED, measure, type Measurement, median } from './measure.ts';
+import { copyWithZeroedLeaves } from './recovery-inputs.ts';
 import { backupOf, restored } from './server-start.ts';
 
 export interface RoutinePlaces {
@@ -36,6 +37,7 @@ interface Row {
 interface Job {
   reads: string;
   args: string[];
+  exitCode?: number;
   peer?: BenchCommand;
   server?: EtcdServer;
 }
@@ -67,6 +69,11 @@ function rowsOf({ backup, scratch }: RoutinePlaces, output: string): Row[] {
       return { reads: many, args: [command, many, ...flags] };
     },
   });
+  const withHole = async (): Promise<Job> => {
+    const reads = join(scratch, 'damaged.db');
+    copyWithZeroedLeaves(await backupOf(MANY_MEGABYTES, 'many'), reads, 1);
+    return { reads, args: ['recover', reads, '-o', output], exitCode: DAMAGED };
+  };
   const fromServer = async (): Promise<Job> => {
     const reads = join(scratch, 'served');
     const server = await startEtcd('3.6', await restored(backup, reads));
@@ -80,6 +87,7 @@ function rowsOf({ backup, scratch }: RoutinePlaces, output: string): Row[] {
     onBackup('k8s get of all Pods as YAML', ['k8s', 'get', backup, 'pods', '-o', 'yaml']),
     onMany('du', []),
     onMany('report', ['-o', `${output}.html`]),
+    { name: 'recover with one zeroed leaf, two million records', target: 0.5, prepare: withHole },
   ];
 }
 
@@ -110,7 +118,7 @@ export async function* routineTable(places: RoutinePlaces, options: TableOptions
   yield TABLE_HEAD;
   for (const { name, target, ...row } of rowsOf(places, join(out, 'result'))) {
     if (!name.includes(options.only)) continue;
-    const { reads, args, peer, server } = await row.prepare();
+    const { reads, args, exitCode = 0, peer, server } = await row.prepare();
     const prepare = (): void => {
       rmSync(out, { recursive: true, force: true });
       mkdirSync(out);
@@ -122,7 +130,7 @@ export async function* routineTable(places: RoutinePlaces, options: TableOptions
     try {
       for (let run = 0; run < options.runs; run++)
         for (const [index, command] of commands.entries())
-          results[index]!.push(measure({ ...command, prepare }));
+          results[index]!.push(measure({ ...command, exitCode, prepare }));
     } finally {
       await server?.stop();
     }

@@ -108,10 +108,10 @@ describe('a bump from an old data directory', () => {
   /** Returns the directory from which the backup of the fixtures was saved. */
   const source = (): string => dirname(memberOf('3.6'));
 
-  /** Restores the backup of the fixtures, and returns the new directory with its revision. */
   /** The bound counts the entry with which the only member joins. */
   const RESTORED_ENTRY_COUNT = 1;
 
+  /** Restores the backup of the fixtures, and returns the new directory with its revision. */
   async function restore(
     t: TestContext,
     options: Partial<RestoreRequest>,
