@@ -265,8 +265,9 @@ export class DamagedCopySearch {
 
   /** Returns the `latin1` keys of those values. */
   async findKeys(rows: BackendView, pacer: Pacer): Promise<string[]> {
+    if (this.#suspects.size === 0) return [];
     const altered = new Set<string>();
-    for (const { span } of this.#suspects.size > 0 ? this.#spans : [])
+    for (const { span } of this.#spans)
       for (const { put } of putsIn(span, Infinity)) {
         if (pacer.isDue()) await pacer.yieldIfDue();
         const at = this.#suspects.get(latin1(put.key));
