@@ -55,6 +55,15 @@ export class PageCache {
     return page;
   }
 
+  /** Like {@link page}, but a leaf that is not cached stays so, and is valid only until the next read. */
+  passingPage(id: number, range: KeyBounds): Page {
+    if (this.peek(id)) return this.page(id, range);
+    const page = this.#pages.readPassing(id);
+    if (!page.isLeaf) return this.page(id, range);
+    this.#checker.checkNode(page, range);
+    return page;
+  }
+
   #keep(page: Page): void {
     const cost = costOf(page);
     if (cost > this.#limitBytes / LONG_DIVISOR) return;

@@ -13,6 +13,8 @@ const RUN_SIZE = 128 * 1024;
 
 /** Number of runs between two hints to the source that the reader is going through the whole file. */
 const RUNS_PER_HINT = 64;
+/** Size of the reused buffer for single pages. */
+const PASSING_SIZE = 64 << 10;
 
 interface Buffer {
   bytes: Uint8Array;
@@ -46,7 +48,7 @@ export class PageFile {
   #runCount = 0;
   #loadedRuns = 0;
   #long = bufferOf(0);
-  #first: Buffer | undefined;
+  #passing: Buffer | undefined;
 
   constructor(source: Source, pageSize: number, highWaterMark: number) {
     this.source = source;
@@ -118,21 +120,30 @@ export class PageFile {
 
   /** Reads page `id` with its overflow into a new buffer, bypassing the run. Throws like `load`. */
   read(id: number): Page {
+    const page = this.readPassing(id);
+    // A long page already has a buffer of its own.
+    return page.bytes === this.#passing!.bytes ? page.detach() : page;
+  }
+
+  /** Like {@link read}, but the page is valid only until the next call of either. An allocation costs more than a read. */
+  readPassing(id: number): Page {
     this.assertInside(id);
     const { pageSize } = this;
     const page = new Page();
     page.id = id;
     page.offset = id * pageSize;
-    // The first page tells the size. It goes through a reused buffer, because an allocation costs more than a read.
-    const first = (this.#first ??= bufferOf(pageSize));
-    this.source.readInto(page.offset, first.bytes);
-    page.place(first.bytes, first.words, 0, pageSize);
+    const passing = (this.#passing ??= bufferOf(Math.max(PASSING_SIZE, pageSize)));
+    const first = passing.bytes.subarray(0, pageSize);
+    this.source.readInto(page.offset, first);
+    page.place(passing.bytes, passing.words, 0, pageSize);
     const { overflow } = page;
-    if (overflow > 0) this.assertOverflow(id, overflow);
-    const { bytes, words } = bufferOf((overflow + 1) * pageSize);
-    bytes.set(first.bytes);
-    if (overflow > 0) this.source.readInto(page.offset + pageSize, bytes.subarray(pageSize));
-    page.place(bytes, words, 0, bytes.length);
+    if (overflow === 0) return page;
+    this.assertOverflow(id, overflow);
+    const size = (overflow + 1) * pageSize;
+    const { bytes, words } = size > passing.bytes.length ? bufferOf(size) : passing;
+    if (bytes !== passing.bytes) bytes.set(first);
+    this.source.readInto(page.offset + pageSize, bytes.subarray(pageSize, size));
+    page.place(bytes, words, 0, size);
     return page;
   }
 

@@ -38,6 +38,7 @@ export class TreeReader {
   readonly #checker: PageChecker;
   /** Allocator for small values. Its slabs are small, so a retained value keeps at most about one page alive. */
   readonly #values = new ValueSlab(VALUES_SIZE);
+  readonly #bulkValues = new ValueSlab();
 
   /** `checker` must not claim pages, because this reader reads the same pages repeatedly. */
   constructor(pages: PageFile, checker: PageChecker, cacheBytes = CACHE_SIZE) {
@@ -53,6 +54,13 @@ export class TreeReader {
     if (index < 0) return undefined;
     const value = leaf.value(index);
     return value.length * VIEW_DIVISOR >= leaf.bytes.length ? value : this.#values.copy(value);
+  }
+
+  /** Like {@link get}, for one of many values that are read once. It leaves the cached leaves alone. */
+  getOnce(bucket: Bucket, key: Uint8Array): Uint8Array | undefined {
+    const { leaf } = this.#leafOf(bucket, key, 'passingPage');
+    const index = leaf.find(key);
+    return index < 0 ? undefined : this.#bulkValues.copy(leaf.value(index));
   }
 
   /**
@@ -105,7 +113,7 @@ export class TreeReader {
   }
 
   /** Returns the leaf that covers `key`. */
-  #leafOf({ inline, root, label }: Bucket, key: Uint8Array): Place {
+  #leafOf({ inline, root, label }: Bucket, key: Uint8Array, read: 'page' | 'passingPage' = 'page'): Place {
     this.#checker.bucket = label;
     if (inline) {
       // The checker sets `usedSize` only if the elements are readable. Until then, check the page on every read.
@@ -116,7 +124,7 @@ export class TreeReader {
     let next: Uint8Array | undefined;
     let id = root;
     for (let depth = 0; depth <= TREE_DEPTH_MAX; depth++) {
-      const page = this.cache.page(id, { low, high: next });
+      const page = this.cache[read](id, { low, high: next });
       if (page.isLeaf) return { leaf: page, next };
       const index = page.childIndex(key);
       low = page.branchKey(index);

@@ -98,9 +98,10 @@ class BoltEngine implements Engine<FileView> {
     return this.#isMisplaced || this.#editor.isInDoubt;
   }
 
-  get(bucket: string, key: Uint8Array): Uint8Array | undefined {
+  get(bucket: string, key: Uint8Array, reading?: 'once'): Uint8Array | undefined {
     const inFile = this.#editor.bucket(bucket);
-    return inFile && this.#editor.reader.get(inFile, key);
+    const { reader } = this.#editor;
+    return inFile && (reading === 'once' ? reader.getOnce(inFile, key) : reader.get(inFile, key));
   }
 
   rows(bucket: string, { from, to }: ScanRange): Iterable<Pair> {

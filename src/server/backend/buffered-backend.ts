@@ -46,7 +46,7 @@ export class BufferedBackend<View extends DurableView = DurableView> implements 
     return this.#active.count;
   }
 
-  get(bucket: string, key: Uint8Array): Uint8Array | undefined {
+  get(bucket: string, key: Uint8Array, reading?: 'once'): Uint8Array | undefined {
     const active = this.#active.rowsOf(bucket);
     const frozen = this.#frozen?.rowsOf(bucket);
     if (active || frozen) {
@@ -54,7 +54,7 @@ export class BufferedBackend<View extends DurableView = DurableView> implements 
       if (active?.has(name)) return active.get(name);
       if (frozen?.has(name)) return frozen.get(name);
     }
-    return this.#engine.get(bucket, key);
+    return this.#engine.get(bucket, key, reading);
   }
 
   *scan(bucket: string, range: ScanRange = {}): Generator<Pair, void> {

@@ -15,7 +15,7 @@ export interface Engine<View extends DurableView = DurableView> {
   readonly isInDoubt: boolean;
   /** Throws if the engine cannot store the pair. */
   assertPair(key: Uint8Array, value: Uint8Array): void;
-  get(bucket: string, key: Uint8Array): Uint8Array | undefined;
+  get(bucket: string, key: Uint8Array, reading?: 'once'): Uint8Array | undefined;
   rows(bucket: string, range: ScanRange): Iterable<Pair>;
   /** Writes the changes atomically and durably. */
   write(changes: Changes): Promise<void>;

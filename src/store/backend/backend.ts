@@ -30,8 +30,11 @@ export interface ScanRange {
 
 /** Read access to rows. A missing bucket reads as empty. */
 export interface BackendView {
-  /** Returns the value, which must not be modified, or undefined if the row does not exist. */
-  get(bucket: string, key: Uint8Array): Uint8Array | undefined;
+  /**
+   * Returns the value, which must not be modified, or undefined if the row does not exist. With `once`, the row is one of
+   * many that are not read again, and may bypass a cache.
+   */
+  get(bucket: string, key: Uint8Array, reading?: 'once'): Uint8Array | undefined;
   /**
    * Yields rows in byte order. Each row is valid only until the next row is read. The bucket must not be modified
    * during the scan.

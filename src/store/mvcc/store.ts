@@ -167,7 +167,7 @@ export class MvccStore {
   *walk(range: KeyRange, options: StepOptions, take: (record: Uint8Array) => boolean): Steps<number> {
     this.tally.ranges++;
     return yield* this.#steps(range, options, (id, past, count) => {
-      const record = count <= CACHED_COUNT ? this.#stored(id, past).bytes : this.#record();
+      const record = count <= CACHED_COUNT ? this.#stored(id, past).bytes : this.#record('once');
       options.meter.spend(RECORD_COST + record.length);
       return take(record);
     });
@@ -262,9 +262,9 @@ export class MvccStore {
   }
 
   /** Reads the record that the index found last. */
-  #record(): Uint8Array {
+  #record(reading?: 'once'): Uint8Array {
     const { main, sub } = this.#keys;
-    const bytes = this.#backend.get('key', encodeRevision(main, sub));
+    const bytes = this.#backend.get('key', encodeRevision(main, sub), reading);
     if (!bytes) throw new CorruptError('mvcc.value', `the record of revision ${main}.${sub} is gone`);
     return bytes;
   }

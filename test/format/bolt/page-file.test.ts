@@ -181,3 +181,11 @@ test('hints at read-ahead only after many runs', () => {
   for (let id = 12; id < 202; id++) pages.loadRun(id, id + 127);
   assert.equal(hints, 3);
 });
+
+test('a page of read outlasts later passing reads', () => {
+  const pages = new PageFile(new CountingSource(manyPages()), 1024, 442);
+  const kept = pages.read(2);
+  assert.equal(latin1(pages.readPassing(402).value(0)), 'x'.repeat(40_000));
+  assert.equal(latin1(pages.readPassing(3).key(0)), 'k3');
+  assert.equal(latin1(kept.key(0)), 'k2');
+});

@@ -96,3 +96,13 @@ test('throws on a cycle instead of hanging', () => {
   assert.throws(() => reader.get(bucket, text('a')), { code: 'bolt.page.depth' });
   assert.throws(() => [...reader.rows(bucket)], { code: 'bolt.page.depth' });
 });
+
+test('getOnce returns values that stay valid, and caches only branches', () => {
+  const { file, reader } = readerOf(many());
+  const lease = file.bucket('lease')!;
+  const values = Array.from({ length: 40_000 }, (_, i) => reader.getOnce(lease, text(name(i))));
+  values.forEach((value, i) => assert.equal(value && latin1(value), i % 2 === 0 ? `v${i / 2}` : undefined));
+  const branchBytes = reader.cache.sizeBytes;
+  for (let i = 0; i < 40_000; i++) reader.get(lease, text(name(i)));
+  assert.ok(reader.cache.sizeBytes > 10 * branchBytes);
+});
