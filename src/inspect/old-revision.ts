@@ -36,9 +36,10 @@ export interface OldRevision {
   isLowerBound: boolean;
 }
 
-/** Returns the highest revision that a member can have reached. Returns undefined if its files give no bound. */
+/** Like {@link readOldRevision}, for a member. Returns undefined if its files give no bound. */
 export async function readRevisionBound(
   { memberDir, walDir }: { memberDir: string; walDir: string },
+  harmlessMax: number,
   context: Context,
 ): Promise<number | undefined> {
   using input = await openDamagedInput(
@@ -46,12 +47,15 @@ export async function readRevisionBound(
     { walDir: isDirectory(walDir) ? walDir : undefined },
     context,
   );
-  const { revision, isLowerBound } = await readOldRevision(input);
+  const { revision, isLowerBound } = await readOldRevision(input, harmlessMax);
   return isLowerBound ? undefined : revision;
 }
 
-/** Returns the bound of any input. Throws if the input is not etcd's, or has a revision above 2^53. */
-export async function readOldRevision(input: OpenedInput): Promise<OldRevision> {
+/**
+ * Returns the bound of any input. A directory is verified, which gives a tighter bound, only if the quick one exceeds
+ * `harmlessMax`. Throws if the input is not etcd's, or has a revision above 2^53.
+ */
+export async function readOldRevision(input: OpenedInput, harmlessMax = Infinity): Promise<OldRevision> {
   const path = input.name;
   // This also rejects a path that is not etcd's, which would otherwise count as damaged.
   if (input.isLocked()) {
@@ -60,7 +64,7 @@ export async function readOldRevision(input: OpenedInput): Promise<OldRevision> 
     return { path, revision: stored ?? EMPTY_STORE_REVISION, isLowerBound: stored === undefined };
   }
   const unverified = input.isFile ? undefined : await readUnverifiedRevision(input);
-  if (unverified?.isLowerBound === false) return unverified;
+  if (unverified?.isLowerBound === false && unverified.revision <= harmlessMax) return unverified;
   const revision = await (input.isFile ? readFile(input) : readMember(input)).catch(ignoreDataError);
   if (revision !== undefined) return { path, revision, isLowerBound: false };
   return unverified ?? (await readUnverifiedRevision(input));

@@ -41,7 +41,7 @@ export async function installInDirectory(
   const place = { dataDir };
   assertDataDirectory(dataDir, restored);
   // A damaged database is read with recover, which refuses a locked one.
-  const old = await readOldData(place, context);
+  const old = await readOldData(place, restored, context);
   using _ = await lockDatabase(dataDir, { noLock: options.noLock, signal: context.signal });
   const isDone = isInstalled(place, restored);
   const { copy, moveAside, putInPlace: put } = describeExchange(place, restored);

@@ -225,7 +225,8 @@ class Installation {
     const { allowLowerRevision, acceptLoss } = this.#options;
     const comparison = { source: this.#restored.source, acceptLoss, refusal: INSTALL_REFUSAL };
     this.#warnings = await compareOldData(place, comparison, this.#context);
-    if (!allowLowerRevision) assertRevisionHolds(await readOldData(place, this.#context), this.#restored);
+    if (!allowLowerRevision)
+      assertRevisionHolds(await readOldData(place, this.#restored, this.#context), this.#restored);
     await this.#assertPeersReady();
   }
 

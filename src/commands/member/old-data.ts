@@ -49,10 +49,15 @@ export interface OldData {
   revision: number | undefined;
 }
 
-export async function readOldData(place: DataPlace, context: Context): Promise<OldData | undefined> {
+/** The bound is as tight as the comparison with the restored revision needs. */
+export async function readOldData(
+  place: DataPlace,
+  restored: { revision: number },
+  context: Context,
+): Promise<OldData | undefined> {
   const old = findOldData(place);
   if (!old) return undefined;
-  const revision = await readRevisionBound(old, context).catch((error: unknown) => {
+  const revision = await readRevisionBound(old, restored.revision, context).catch((error: unknown) => {
     const isFinal =
       !(error instanceof ToolError) || ['interrupted', 'mvcc.revision-key'].includes(error.code);
     if (isFinal) throw error;

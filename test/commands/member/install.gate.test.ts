@@ -5,6 +5,7 @@ import {
   readdirSync,
   readFileSync,
   renameSync,
+  rmSync,
   symlinkSync,
   truncateSync,
   writeFileSync,
@@ -99,6 +100,17 @@ describe('member install --data-dir', needs('flock', 'tar', 'gzip'), () => {
     renameSync(join(volume, 'member'), join(volume, 'member.old-20200101T000000'));
     assert.match((await install('low/a.etcd')).stderr, /is below the/);
     assert.equal((await install('low/a.etcd', '--allow-lower-revision')).exitCode, 0);
+  });
+
+  test('accepts exactly the revision of the old data, however many entries it has', async (t) => {
+    const { directory, volume, restore, install, expectRefusal } = await setUp(t);
+    await restore('old', '--bump-revision', '100', '--mark-compacted');
+    rmSync(join(volume, 'member'), { recursive: true });
+    renameSync(join(directory, 'old/a.etcd/member'), join(volume, 'member'));
+    await restore('low', '--bump-revision', '99', '--mark-compacted');
+    await expectRefusal('low/a.etcd', /its revision 118 is below the 119 of/);
+    await restore('equal', '--bump-revision', '100', '--mark-compacted');
+    assert.equal((await install('equal/a.etcd')).exitCode, 0);
   });
 
   test('takes the bound from the WAL if the old database is lost, as restore does', async (t) => {

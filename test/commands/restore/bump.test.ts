@@ -215,7 +215,7 @@ describe('a bump from an old data directory', () => {
 
   async function boundOf(dir: string): Promise<number> {
     const paths = { memberDir: join(dir, 'member'), walDir: join(dir, 'member/wal') };
-    return (await readRevisionBound(paths, plainContext()))!;
+    return (await readRevisionBound(paths, Infinity, plainContext()))!;
   }
 
   test('counts the entries that were not applied, also if a leaf is lost', async (t) => {
