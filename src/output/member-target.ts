@@ -126,9 +126,11 @@ export function spaceNeeds(
   return [...needs.values()];
 }
 
+export const isShort = ({ neededBytes, freeBytes }: SpaceNeed): boolean => neededBytes > freeBytes;
+
 /** Throws `restore.space` if a file system has too little free space. */
 export function assertSpace(needs: readonly SpaceNeed[]): void {
-  const short = needs.find(({ neededBytes, freeBytes }) => neededBytes > freeBytes);
+  const short = needs.find(isShort);
   if (!short) return;
   const message = `${short.neededBytes} bytes are needed in ${short.path}, but only ${short.freeBytes} are free`;
   throw new ToolError('restore.space', message, {

@@ -274,8 +274,11 @@ export function readBackMismatch(path: string, code: ErrorCode = 'defrag.failed'
 /** Copies a file byte for byte, syncs it and verifies it. */
 export async function copyFile(disk: Disk, from: string, to: string, pacer: Pacer): Promise<void> {
   using source = openFile(from);
-  await createFile(disk, to, async (file) => {
-    const copied = await fillWithCopy(file, source, source.size, pacer);
-    await verifyWrittenCopy(file, copied, pacer);
-  });
+  await createFile(disk, to, (file) => copyAndCompare(file, source, pacer));
+}
+
+/** Like {@link copyFile}, for two open files. */
+export async function copyAndCompare(file: NewFile, source: FileSource, pacer: Pacer): Promise<void> {
+  await fillWithWholeCopy(file, source, pacer);
+  await verifyWrittenCopy(file, { source, sizeBytes: source.size }, pacer);
 }

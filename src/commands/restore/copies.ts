@@ -12,6 +12,7 @@ import type { PageRun } from '../../format/bolt/free-pages.ts';
 import { encodeMetaPage } from '../../format/bolt/meta.ts';
 import { assertSpace, type MemberTarget, spaceNeeds } from '../../output/member-target.ts';
 import {
+  copyAndCompare,
   createFiles,
   editFile,
   fillWithWholeCopy,
@@ -38,12 +39,10 @@ const ZEROS = new Uint8Array(256 << 10);
 export async function copyToOthers([first, ...others]: DatabaseOutputs, pacer: Pacer): Promise<void> {
   using source = openFile(first.path);
   assertSpace(spaceNeeds(others, source.size));
-  await createFiles(others, (files) => awaitAll(files.map((file) => copyAndCompare(file, source, pacer))));
-}
-
-async function copyAndCompare(file: NewFile, source: FileSource, pacer: Pacer): Promise<void> {
-  await fillWithWholeCopy(file, source, pacer);
-  await verifyWrittenCopy(file, { source, sizeBytes: source.size }, pacer);
+  if (others.length > 0) pacer.step('copying to the other members');
+  await createFiles(others, (files) =>
+    awaitAll(files.map((file, i) => copyAndCompare(file, source, i === 0 ? pacer : pacer.withoutProgress()))),
+  );
 }
 
 /** Copies the input into all files, and verifies them. It also checks the SHA-256 of the input. */
@@ -91,7 +90,7 @@ export async function convertCopy(file: NewFile, conversion: Conversion): Promis
       const end = (id + count) * pageSize;
       for (let offset = id * pageSize; offset < end; offset += ZEROS.length) {
         disk.write(fd, ZEROS.subarray(0, end - offset), offset);
-        if (pacer.isDue()) await pacer.yieldIfDue(offset, bolt.sizeBytes);
+        if (pacer.isDue()) await pacer.yieldIfDue();
       }
     }
   };

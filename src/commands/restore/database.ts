@@ -16,7 +16,7 @@ import { BoltFile } from '../../format/bolt/file.ts';
 import { checkFreelist } from '../../format/bolt/freelist.ts';
 import { ALARM_TYPE } from '../../format/proto/rpcpb.ts';
 import { truncatedFile } from '../../input/file-cause.ts';
-import { assertSpace, spaceNeeds } from '../../output/member-target.ts';
+import { assertSpace, isShort, type MemberTarget, spaceNeeds } from '../../output/member-target.ts';
 import { BoltView } from '../../store/backend/bolt-view.ts';
 import type { Database } from '../../store/database.ts';
 import { estimateHistoryShare, estimatePackedBytes } from '../../store/mvcc/history-share.ts';
@@ -46,6 +46,8 @@ export interface RowChanges {
   edits: Edits;
   /** The revision that the edits mark as compacted, if the history below it may be left out. */
   compactRevision: number | undefined;
+  /** The members that get a database here. */
+  members: ReadonlyArray<{ target: MemberTarget }>;
   pacer: Pacer;
 }
 
@@ -104,15 +106,13 @@ export function writeDatabases(outputs: DatabaseOutputs, job: DatabaseJob): Prom
 }
 
 /** Returns whether packing would leave out too little to be worth its time. Packing also reports any damage that this meets. */
-function isWorthCopying({
-  database: { source, bolt, contentSize },
-  facts,
-  compactRevision,
-}: DatabaseJob): boolean {
+function isWorthCopying({ database, facts, compactRevision, members }: DatabaseJob): boolean {
+  const { source, bolt, contentSize } = database;
   // A database at its quota needs every byte. A stored freelist can be damaged, which is no obstacle to packing.
   const isFull = facts.state.alarms.some(({ alarm }) => alarm === ALARM_TYPE.nospace);
   if (isFull || bolt.live.freelist !== undefined) return false;
   if (source.size < COPIED_BYTES_MIN || contentSize < bolt.sizeBytes) return false;
+  if (spaceNeeds(members, copiedSize(database)).some(isShort)) return false;
   if (compactRevision !== undefined && hasMuchHistory(source)) return false;
   try {
     return estimatePackedBytes(source) >= PACKED_SHARE_MIN * source.size;
@@ -188,13 +188,11 @@ async function writeCopies(outputs: DatabaseOutputs, job: RunningJob): Promise<W
   if (outputs.length > 1) assertSpace(spaceNeeds(outputs, copiedBytes));
   return await createFiles(outputs, async (files) => {
     const bolt = new BoltFile(source);
-    const copying = copyInput(
-      files,
-      { source, digest },
-      job.layout === 'quick' ? pacer : pacer.withoutProgress(),
-    );
-    const [rows] = await awaitAll([checkPages(job, bolt), copying]);
-    const conversion = { bolt, isWalked: rows !== undefined, facts, edits, pacer };
+    const copying = copyInput(files, { source, digest }, pacer.withoutProgress());
+    const checking = checkPages(job, bolt).finally(() => pacer.step('waiting for the copies'));
+    const [rows] = await awaitAll([checking, copying]);
+    pacer.step('clearing the free pages');
+    const conversion = { bolt, isWalked: rows !== undefined, facts, edits, pacer: pacer.withoutProgress() };
     const [sizeBytes] = await awaitAll(files.map((file) => convertCopy(file, conversion)));
     return { sizeBytes: sizeBytes!, hash: rows?.hash, recordCount: rows?.recordCount };
   });

@@ -128,7 +128,7 @@ async function planChanges(
   });
   const pacer = new Pacer({ signal: context.signal, progress: context.progress?.('restoring') });
   const compactRevision = options.isCompatible ? undefined : bump?.newRevision;
-  const changes = { edits: edits.edits, compactRevision, pacer };
+  const changes = { edits: edits.edits, compactRevision, members: start.locals, pacer };
   return { ...start, isRaised, leftOut, targetVersion, bump, edits, changes };
 }
 

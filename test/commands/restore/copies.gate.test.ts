@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
-import { chmodSync, existsSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import fs, { chmodSync, existsSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { syncBuiltinESMExports } from 'node:module';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import type { Disk } from '../../../src/base/fs/disk.ts';
@@ -14,6 +15,7 @@ import { plainContext } from '../../../src/context.ts';
 import { readMetas } from '../../../src/format/bolt/meta.ts';
 import { editBolt } from '../../../src/format/bolt/tx.ts';
 import { ALARM_TYPE, alarmMember } from '../../../src/format/proto/rpcpb.ts';
+import { SEGMENT_SIZE } from '../../../src/format/wal/layout.ts';
 import {
   buildDatabase,
   compactedAt,
@@ -105,6 +107,20 @@ test('leaves neither deleted values nor the old cluster in a copy', async (t) =>
     assert.deepEqual([input.includes(trace), output.includes(trace)], [true, false], trace);
   const [first, second] = readMetas(new MemorySource(output)).slots;
   assert.equal(first.meta!.root, second.meta!.root);
+});
+
+test('packs a backup whose copies would not fit on the disk', async (t) => {
+  const path = await writeBackup(t, 500);
+  const { layout, sizeBytes } = await restore(path, { dryRun: true });
+  const freeBytes = NAMES.length * (sizeBytes + SEGMENT_SIZE) - 1;
+  const statfs = t.mock.method(fs, 'statfsSync', () => ({ bavail: freeBytes, bsize: 1 }));
+  syncBuiltinESMExports();
+  t.after(() => {
+    statfs.mock.restore();
+    syncBuiltinESMExports();
+  });
+  const layouts = [await restore(path, { dryRun: true }), await restore(path)].map((result) => result.layout);
+  assert.deepEqual([layout, ...layouts], ['preserved', 'packed', 'packed']);
 });
 
 test('packs a backup with many free pages, or at its quota', async (t) => {
