@@ -1,4 +1,5 @@
 /** The options and the result of `snapshot save`. */
+import type { RecoveryBaseKind } from '../../recovery/claim.ts';
 import type { HostOptions } from '../../host/find.ts';
 import type { Version } from '../../store/versions.ts';
 import type { ConnectionOptions } from '../../ui/connection-flags.ts';
@@ -60,13 +61,7 @@ export interface SaveReplay {
   /** The verdict as a sentence. */
   summary: string;
   /** The state that the WAL was applied to. */
-  baseKind:
-    | 'database'
-    | 'older meta page'
-    | 'received database'
-    | 'empty database'
-    | 'backup'
-    | 'salvaged records';
+  baseKind: RecoveryBaseKind;
   /** Last entry that the base had applied. */
   baseIndex: number;
   /** Revision of the base. */
