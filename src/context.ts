@@ -44,6 +44,8 @@ export interface Context {
   notice?: (line: string, kind?: 'routine') => void;
   /** Receives the content of an output named `-`. It must use the bytes before it returns, or throw. */
   stdout?: (bytes: Uint8Array) => void;
+  /** Wraps the bytes of each input that is a stream or an object in S3. */
+  tapStream?: (chunks: AsyncIterable<Uint8Array>) => AsyncIterable<Uint8Array>;
   /** Secret keys of age, `AGE-SECRET-KEY-…`, for encrypted inputs. */
   identities?: readonly AgeIdentity[] | undefined;
   /** The flags that a suggested command needs to read the same input, each with a leading space. */

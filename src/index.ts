@@ -1,6 +1,6 @@
 /** The library API. docs/reference/library.md has the conventions and an example for each main operation. */
 export { CODES, CorruptError, RefusedError, ToolError, UnsupportedError, UsageError } from './errors.ts';
-export type { KubeNeeds } from './check/kube-needs.ts';
+export type { KubeNeeds, NodeVersion } from './check/kube-needs.ts';
 export type { NeededKey } from './check/kube-tally.ts';
 export type { ErrorCode, Finding, Severity, Where } from './errors.ts';
 export type { DamageOptions, ProgressEvent, RunOptions } from './ui/options.ts';

@@ -6,6 +6,10 @@ import type { RecordView } from '../store/mvcc/record.ts';
 
 /** The end of the key of the ConfigMap in which the controllers publish the cluster's CA. */
 const ROOT_CA_SUFFIX = Buffer.from('/configmaps/kube-system/kube-root-ca.crt');
+/** The folders of Nodes and Leases, which follow the API server's prefix. */
+const NODE_FOLDER = Buffer.from('/minions/');
+const LEASE_FOLDER = Buffer.from('/leases/');
+const SLASH = 0x2f;
 /** Number of records at the end from which the time of the last write is estimated. */
 const RECENT_COUNT = 32;
 
@@ -24,6 +28,8 @@ export interface NeededKey {
   status: KeyStatus;
 }
 
+export type RecordRevision = Pick<RecordView, 'main' | 'sub'>;
+
 /** The result of a tally. A worker can send it. */
 export interface KubeTraces {
   keys: NeededKey[];
@@ -31,6 +37,10 @@ export interface KubeTraces {
   rootCa: { key: Uint8Array; value: Uint8Array } | undefined;
   /** Main revision of the first of the recent records. */
   recentRevision: number;
+  /** The last put of a Lease. It dates the data even if all recent records have kept their old times. */
+  lastLease: RecordRevision | undefined;
+  /** The records of the live Nodes. */
+  nodes: RecordRevision[];
 }
 
 export class KeyCounts {
@@ -67,6 +77,9 @@ export class KubeTally {
   /** The entry of each live record that needs a key, by its position among all records. */
   readonly #entries = new Map<number, NeededKey>();
   readonly #recentRevisions = new Float64Array(RECENT_COUNT);
+  /** The live Nodes, by their position among all records. */
+  readonly #nodes = new Map<number, RecordRevision>();
+  #lastLease: RecordRevision | undefined;
   #count = 0;
   /** The key of the previous encrypted value. Without a keyring, the prefix alone decides, and most values share it. */
   #last: { prefix: Uint8Array; entry: NeededKey } | undefined;
@@ -89,6 +102,7 @@ export class KubeTally {
       const key = Buffer.from(bytes.subarray(keyStart, keyEnd));
       this.#rootCa = { position, key, value: Buffer.from(bytes.subarray(valueStart, valueEnd)) };
     }
+    if (bytes[keyStart] === SLASH) this.#noteFolder(position, record, bytes);
     if (!this.#hasKeyring && !isEncrypted(bytes, valueStart, valueEnd)) return;
     const last = this.#last;
     const isSameKey =
@@ -96,6 +110,14 @@ export class KubeTally {
     if (isSameKey) last.entry.objectCount++;
     const entry = isSameKey ? last.entry : this.#countObject(record, bytes);
     if (entry) this.#entries.set(position, entry);
+  }
+
+  #noteFolder(position: number, { keyStart, keyEnd, main, sub }: RecordView, bytes: Uint8Array): void {
+    let folderStart = keyStart + 1;
+    while (folderStart < keyEnd && bytes[folderStart] !== SLASH) folderStart++;
+    if (keyEnd - folderStart <= NODE_FOLDER.length) return;
+    if (hasBytesAt(bytes, folderStart, NODE_FOLDER)) this.#nodes.set(position, { main, sub });
+    else if (hasBytesAt(bytes, folderStart, LEASE_FOLDER)) this.#lastLease = { main, sub };
   }
 
   #countObject(
@@ -112,6 +134,7 @@ export class KubeTally {
   /** Forgets a put that a later record has replaced or deleted. */
   remove(position: number): void {
     if (this.#rootCa?.position === position) this.#rootCa = undefined;
+    this.#nodes.delete(position);
     const entry = this.#entries.get(position);
     if (!entry) return;
     entry.objectCount--;
@@ -120,6 +143,12 @@ export class KubeTally {
 
   get traces(): KubeTraces {
     const recentRevision = Math.min(...this.#recentRevisions);
-    return { keys: this.#counts.list(), rootCa: this.#rootCa, recentRevision };
+    return {
+      keys: this.#counts.list(),
+      rootCa: this.#rootCa,
+      recentRevision,
+      lastLease: this.#lastLease,
+      nodes: [...this.#nodes.values()],
+    };
   }
 }

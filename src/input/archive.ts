@@ -33,7 +33,10 @@ export function findPackedPath(
     path: label,
     inner: '',
     isRemote: !source.label,
-    openStream: () => source.open(operand, context, options.sizeBytes),
+    async openStream() {
+      const chunks = await source.open(operand, context, options.sizeBytes);
+      return context.tapStream?.(chunks) ?? chunks;
+    },
   };
 }
 

@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { verify } from '../../src/index.ts';
 import { makeSelfSigned } from '../../src/server/tls/self-signed.ts';
+import { runCommand } from '../support/command.ts';
 import {
   aescbc,
   encryptedWith,
@@ -130,4 +131,68 @@ test('applies the rules of each resource under another prefix', async (t) => {
   ];
   const expected = ['unchecked', 'aescbc:a 2 missing', 'aescbc:a 1 decrypted'];
   assert.deepEqual(await check(t, writes, { secrets: [aescbc('a')] }), expected);
+});
+
+test('counts the versions that the live Nodes report', async (t) => {
+  const node = (kubeletVersion: string): string =>
+    JSON.stringify({ kind: 'Node', status: { nodeInfo: { kubeletVersion } } });
+  const path = writeValues(join(scratch(t), 'backup.db'), [
+    ['minions/behind', node('v1.32.6')],
+    ['minions/upgraded', node('v1.32.6')],
+    ['minions/removed', node('v1.31.0')],
+    ['minions/new', node('v1.33.2')],
+    ['minions/malformed', 'k8s\0\x12\x7f'],
+    ['configmaps/minions/other', node('v0')],
+    ['minions/upgraded', node('v1.33.2')],
+    ['minions/removed', null],
+  ]);
+  assert.deepEqual((await verify(path)).inputs[0]!.kubernetes!.nodeVersions, [
+    { version: 'v1.33.2', nodeCount: 2 },
+    { version: 'v1.32.6', nodeCount: 1 },
+  ]);
+  assert.match(
+    (await runCommand(['verify', path])).stdout,
+    /Kubernetes v1.33.2 on 2 nodes and v1.32.6 on 1 node\n/,
+  );
+});
+
+test('reads the version of a Node in protobuf as the full decoder does', async () => {
+  const path = kubernetesDatabase('k8s-small');
+  const { stdout } = await runCommand(['k8s', 'get', path, 'nodes', '-o', 'json']);
+  const versions = Array.from(stdout.matchAll(/"kubeletVersion": ?"([^"]+)"/g), ([, version]) => version);
+  const { inputs } = await verify(path);
+  assert.deepEqual(inputs[0]!.kubernetes!.nodeVersions, [
+    { version: versions[0], nodeCount: versions.length },
+  ]);
+});
+
+const leaseOf = (timeMs: number): string =>
+  JSON.stringify({ kind: 'Lease', spec: { renewTime: new Date(timeMs).toISOString() } });
+
+test('fails --max-age for a fresh copy of old data, and dates the metrics by its last write', async (t) => {
+  const writtenMs = Date.parse('2026-03-02T09:00:00Z');
+  const path = writeValues(join(scratch(t), 'backup.db'), [['leases/kube-node-lease/a', leaseOf(writtenMs)]]);
+  const { stdout, stderr, exitCode } = await runCommand([
+    'verify',
+    path,
+    '--max-age=26h',
+    '-w',
+    'prometheus',
+  ]);
+  assert.match(stderr, /Kubernetes last wrote to it at about\s+2026-03-02T09:00:00Z/);
+  assert.match(
+    stdout,
+    new RegExp(`^etcdkit_backup_newest_good_timestamp_seconds\\S* ${writtenMs / 1000}$`, 'm'),
+  );
+  assert.equal(exitCode, 1);
+});
+
+test('passes --max-age if the last writes have rewritten old objects', async (t) => {
+  const old = JSON.stringify({ kind: 'Secret', metadata: { creationTimestamp: '2020-01-01T00:00:00Z' } });
+  const rewrites = Array.from({ length: 100 }, (_, i): [string, string] => [`secrets/a/${i}`, old]);
+  const path = writeValues(join(scratch(t), 'backup.db'), [
+    ['leases/kube-node-lease/a', leaseOf(Date.now())],
+    ...rewrites,
+  ]);
+  assert.equal((await verify(path, { maxAge: 86_400_000 })).verdict, 'good');
 });

@@ -56,3 +56,8 @@ function dateBefore(nowMs: number, offset: string, daysBefore: number): string {
       : -Date.parse(`1970-01-01T00:00${offset}`) || 0;
   return formatTime(nowMs + shiftMs - daysBefore * DAY_MS).slice(0, 10);
 }
+
+/** Formats a time without its milliseconds. */
+export function timeText(time: number | string): string {
+  return new Date(time).toISOString().replace(/\.\d+Z$/, 'Z');
+}

@@ -4,6 +4,7 @@
  * off, so it listens only on private sockets.
  */
 import { statSync } from 'node:fs';
+import { hostname } from 'node:os';
 import { basename, join, resolve } from 'node:path';
 import { onDispose } from '../../base/closing.ts';
 import { removeTree } from '../../base/fs/staging.ts';
@@ -30,6 +31,8 @@ import type { Context } from '../../context.ts';
 import { isNamedAsText } from '../../input/layouts.ts';
 import { ScratchDirectory } from '../../input/scratch-directory.ts';
 import { memberDatabasePath } from '../../datadir/paths.ts';
+import { judgeAge } from './age.ts';
+import { BackupDigest } from './backup-digest.ts';
 import { hashServedKeys, hashStoredKeys } from './key-hash.ts';
 import { CLIENT_URL, makeDrillSocket, PEER_URL, startDrillServer } from './server.ts';
 import { assertAbsent, assertOutside } from '../../output/path.ts';
@@ -44,6 +47,7 @@ const DIGEST_NOTES: Partial<Record<string, string>> = {
   skipped: 'its SHA-256 was not checked, so its values may be damaged',
 };
 const MEMBER_NAME = 'drill';
+const INITIAL_CLUSTER = `${MEMBER_NAME}=${PEER_URL}`;
 const START_TIMEOUT_MS = 600_000;
 /** etcd's default. A larger database gets a larger quota, as it had in its cluster. */
 const QUOTA_BYTES_MIN = 2 * 2 ** 30;
@@ -61,6 +65,8 @@ export interface DrillOptions
   startTimeout?: number | undefined;
   /** The API server's EncryptionConfiguration file. The drill fails unless it decrypts every live object. */
   encryptionConfig?: string | undefined;
+  /** Maximum age of the backup, in milliseconds. */
+  maxAge?: number | undefined;
   /** Globs of the files to skip in a folder of backups. */
   exclude?: readonly string[] | undefined;
 }
@@ -69,10 +75,22 @@ export interface DrillOptions
 export interface DrillResult extends Warned {
   /** The backup that was restored. For a folder of backups, it is the newest. */
   path: string;
-  /** `comes-up`: a server has started and returned every key. Any other outcome is an error. */
-  verdict: 'comes-up';
+  /** `comes-up`: a server has started and returned every key. `too-old`: it has, but `maxAge` is exceeded. Any other outcome is an error. */
+  verdict: 'comes-up' | 'too-old';
+  /** Time of the end of the drill. */
+  drilledAt: string;
+  /** Name of the host that ran the drill. */
+  host: string;
+  /** SHA-256 in hex of the backup as it is stored. Null for a directory, and for a backup that was not read to its end. */
+  sha256: string | null;
+  /** Time of the backup: the earliest of its file, its name and the last write of Kubernetes. Null if it is unknown or in the future. */
+  backupAt: string | null;
+  /** The maximum age. */
+  maxAgeMs: number | null;
   /** The server and its version, such as `etcd 3.6.5`. */
   server: string;
+  /** The version of etcd that the server reports, such as `3.6.5`. */
+  serverVersion: string;
   /** Revision at which the keys were read. */
   revision: number;
   /** Number of keys that the server has returned. */
@@ -118,33 +136,23 @@ export async function drill(operand: string, options: DrillOptions, context: Con
     assertOutside(output, operand);
   }
   using socket = makeDrillSocket();
-  const { path } = await chooseBackup(operand, options, context);
+  const backup = await chooseBackup(operand, options, context);
+  const { path } = backup;
   const scratch = output === undefined ? new ScratchDirectory(path) : undefined;
   using _ = onDispose(() => scratch?.remove());
   const dataDir = output ?? join(scratch!.path, MEMBER_NAME);
-  const initialCluster = `${MEMBER_NAME}=${PEER_URL}`;
 
-  const member = { name: MEMBER_NAME, dataDir, initialCluster };
+  const member = { name: MEMBER_NAME, dataDir, initialCluster: INITIAL_CLUSTER };
   const restoring = { ...options, ...member, bumpRevision: 0, fromCommand: { isTrial: true } };
-  const [restored, restoreMs] = await timed(() => restoreCommand.callWithin(path, restoring, context));
+  using digest = new BackupDigest(path);
+  const tapped: Context = { ...context, tapStream: (chunks) => digest.tap(chunks) };
+  const [restored, restoreMs] = await timed(() => restoreCommand.callWithin(path, restoring, tapped));
   using __ = onDispose(() => signal?.aborted && removeTree(context.disk, dataDir));
   const database = memberDatabasePath(join(dataDir, 'member'));
   const kubernetes = keys ? await decryptObjects(database, keys, context) : restored.kubernetes;
   const stored = await hashStoredKeys(database, context);
 
-  const flags = {
-    name: MEMBER_NAME,
-    'data-dir': resolve(dataDir),
-    'listen-client-urls': CLIENT_URL,
-    'advertise-client-urls': CLIENT_URL,
-    'listen-peer-urls': PEER_URL,
-    'initial-advertise-peer-urls': PEER_URL,
-    'initial-cluster': initialCluster,
-    'quota-backend-bytes': Math.max(QUOTA_BYTES_MIN, 2 * statSync(database).size),
-  };
-  // No other process knows the temporary directory, so a host without locks can run a drill too.
-  const program = etcd === undefined ? [...ownCommand(), 'serve', '--no-lock'] : [etcd];
-  const command = [...program, ...Object.entries(flags).map(([name, value]) => `--${name}=${value}`)];
+  const command = buildServerCommand(etcd, { dataDir, database });
   const label = etcd ?? 'the bundled server';
   const starting = { command, label, socket, timeoutMs: startTimeout, signal };
   context.progress?.('starting the server');
@@ -175,10 +183,18 @@ export async function drill(operand: string, options: DrillOptions, context: Con
   const alarms = [...new Set(served.alarms.map(({ alarm }) => alarmName(alarm)))];
   const lossy = verdict === 'partial' || origin?.lossy === true;
   const doubts = [recoveryNote, digestNote, origin?.doubt].filter((note) => typeof note === 'string');
+  // With `until`, the last write is that of the chosen point, not of the backup.
+  const age = judgeAge(backup, { maxAgeMs: options.maxAge, kubernetes: until ? null : kubernetes });
   return {
     path,
-    verdict: 'comes-up',
+    verdict: age.isTooOld ? 'too-old' : 'comes-up',
+    drilledAt: new Date().toISOString(),
+    host: hostname(),
+    sha256: await digest.read(),
+    backupAt: age.backupAt,
+    maxAgeMs: options.maxAge ?? null,
     server: etcd === undefined ? `the bundled server as etcd ${server.version}` : `etcd ${server.version}`,
+    serverVersion: server.version,
     revision: served.revision,
     keyCount: served.keyCount,
     keysSha256: served.hash,
@@ -193,6 +209,25 @@ export async function drill(operand: string, options: DrillOptions, context: Con
     startMs,
     readMs,
   };
+}
+
+function buildServerCommand(
+  etcd: string | undefined,
+  { dataDir, database }: { dataDir: string; database: string },
+): string[] {
+  const flags = {
+    name: MEMBER_NAME,
+    'data-dir': resolve(dataDir),
+    'listen-client-urls': CLIENT_URL,
+    'advertise-client-urls': CLIENT_URL,
+    'listen-peer-urls': PEER_URL,
+    'initial-advertise-peer-urls': PEER_URL,
+    'initial-cluster': INITIAL_CLUSTER,
+    'quota-backend-bytes': Math.max(QUOTA_BYTES_MIN, 2 * statSync(database).size),
+  };
+  // No other process knows the temporary directory, so a host without locks can run a drill too.
+  const program = etcd === undefined ? [...ownCommand(), 'serve', '--no-lock'] : [etcd];
+  return [...program, ...Object.entries(flags).map(([name, value]) => `--${name}=${value}`)];
 }
 
 /** Throws `kube.encrypted` unless an API server with these keys could read every live object. */
@@ -240,5 +275,5 @@ async function chooseBackup(operand: string, options: ListOptions, context: Cont
     if (reason === EXCLUDED || (!isKnown && !isNamedAsText(basename(path))))
       context.notice?.(`${path} is skipped: ${reason}`);
   if (list.doubt) context.notice?.(`Warning: ${list.doubt}`);
-  return newest ?? { path: operand };
+  return newest ?? { ...list.backups[0], path: operand };
 }

@@ -1,5 +1,8 @@
 /** Judges a series of verified backups: their states, the age of the newest one, and whether its revision advanced. */
 import { basename } from 'node:path';
+import { timeText } from '../../base/text/time.ts';
+import { findBackupTimeMs, findDataTimeMs } from '../../check/backup-age.ts';
+import type { KubeNeeds } from '../../check/kube-needs.ts';
 import { worstOutcome } from '../../check/outcome.ts';
 import type { VerifyReport } from '../../check/report.ts';
 import {
@@ -8,16 +11,10 @@ import {
   type ListedBackup,
   type SkippedFile,
 } from '../../input/backup-list.ts';
-import {
-  isNamedAsBackup,
-  nameWithoutTime,
-  parseGardenerName,
-  timeInName,
-  zoneUncertaintyMs,
-} from '../../input/layouts.ts';
+import { nameWithoutTime, parseGardenerName, timeInName, zoneUncertaintyMs } from '../../input/layouts.ts';
 import { statInput } from '../../input/operand.ts';
 import { parseBackupName } from '../../input/backup-name.ts';
-import { BACKUP_STATES, type BackupState, timeText } from './states.ts';
+import { BACKUP_STATES, type BackupState } from './states.ts';
 
 export interface CheckedBackup {
   path: string;
@@ -29,6 +26,7 @@ export interface CheckedBackup {
   identity: string | undefined;
   /** Revision of a good backup. Undefined if the layer `content` was not checked. */
   revision: number | undefined;
+  kubernetes?: KubeNeeds | undefined;
 }
 
 export interface BackupSummary {
@@ -47,7 +45,7 @@ export interface BackupSummary {
   /** Undefined unless two good backups have a known revision. */
   hasAdvanced: boolean | undefined;
   maxAgeMs: number | undefined;
-  /** Whether there is a maximum age, and no backup is within it. */
+  /** Whether there is a maximum age, and the newest backup or its last write is not within it. */
   isTooOld: boolean;
   /** Whether only the date in the name of the newest backup exceeds the maximum age, in any time zone. */
   isOldByName: boolean;
@@ -61,25 +59,18 @@ export function checkedBackup(report: VerifyReport, listed?: ListedBackup): Chec
   // A local file may have been replaced since it was listed.
   const stat = statInput(path);
   const { modifiedMs, sizeBytes } = stat
-    ? { modifiedMs: Math.floor(stat.mtimeMs), sizeBytes: stat.size }
+    ? { modifiedMs: stat.mtimeMs, sizeBytes: stat.size }
     : (listed ?? {});
-  const takenMs = latestTime(path);
   const state = judgeBackup(report, sizeBytes !== undefined);
   return {
     path,
     state,
-    modifiedMs: modifiedMs && Math.min(modifiedMs, takenMs),
+    modifiedMs: findBackupTimeMs({ path, modifiedMs }),
     sizeBytes,
     identity: stat ? `${stat.dev} ${stat.ino}` : path,
     revision: state === 'good' ? facts.revision : undefined,
+    kubernetes: facts.kubernetes,
   };
-}
-
-/** Returns the latest time that the name from a known writer allows. A copy or an upload gives the file a new time. */
-function latestTime(path: string): number {
-  const parsed = parseBackupName(basename(path)) ?? parseGardenerName(basename(path));
-  const namedMs = isNamedAsBackup(path) ? timeInName(path, Infinity) + zoneUncertaintyMs(path) : Infinity;
-  return parsed?.timeMs ?? (namedMs || Infinity);
 }
 
 function judgeBackup(report: VerifyReport, exists: boolean): BackupState {
@@ -111,7 +102,8 @@ export function summarizeBackups(checked: readonly CheckedBackup[], options: Sum
   );
   const inState = (wanted: BackupState): CheckedBackup[] => byTime.filter(({ state }) => state === wanted);
   const backups = BACKUP_STATES.flatMap(inState);
-  const isTooOld = maxAgeMs !== undefined && nowMs - (newest?.modifiedMs ?? -Infinity) > maxAgeMs;
+  const newestMs = findDataTimeMs(newest?.modifiedMs ?? -Infinity, newest?.kubernetes);
+  const isTooOld = maxAgeMs !== undefined && nowMs - newestMs > maxAgeMs;
   const worst = backups[0]?.state ?? 'missing';
   return {
     verdict: worst === 'good' && isTooOld ? 'too-old' : worst,

@@ -1,15 +1,13 @@
 /** The `snapshot verify` command. */
-import { isFile } from '../../base/fs/directory.ts';
 import { LAYERS } from '../../check/report.ts';
-import { plainContext } from '../../context.ts';
 import { ToolError } from '../../errors.ts';
-import { operandDirectory } from '../../input/operand.ts';
 import type { CommandCall } from '../../ui/command.ts';
 import type { Flags } from '../../ui/flags.ts';
-import { defineOperation } from '../../ui/operation.ts';
+import { runWithMetrics } from '../../ui/metrics-job.ts';
+import { type CommandSteps, defineOperation } from '../../ui/operation.ts';
 import { writeNotice, writeReport } from '../../ui/output.ts';
 import { encodeJson } from '../../ui/print/json.ts';
-import { formatOrMetrics, METRICS_FLAGS, metricsText } from '../../ui/print/metrics.ts';
+import { formatOrMetrics, type Gauge, METRICS_FLAGS } from '../../ui/print/metrics.ts';
 import type { Format } from '../../ui/print/printer.ts';
 import { writeVerdicts } from '../../ui/print/verdict-colours.ts';
 import type { ReportValue } from '../../ui/report-entry.ts';
@@ -19,7 +17,7 @@ import { summaryGauges } from './print-metrics.ts';
 import { backupCountLine, backupEntry, backupLines, noticeLines, worstFirst } from './print-summary.ts';
 import { judgedInput } from './print-verify.ts';
 import type { VerifiedInput, VerifyResult } from './result.ts';
-import type { ListedOperand } from './verify-series.ts';
+import type { VerifyOptions } from './verify-series.ts';
 
 const FLAGS = {
   summary: { kind: 'boolean', text: 'Print one line per backup, damaged ones first, and the totals' },
@@ -90,25 +88,12 @@ export const verifyCommand = defineOperation({
     fleet
       ? fleetEntries(call, fleet)
       : worstFirst(inputs.filter((input) => isShown(call, input))).map(backupEntry),
-  async run(call, { perform, print }) {
-    const format = formatOrMetrics(call);
-    const { output } = call.flags;
-    const summary = call.flags.summary || format === 'prometheus';
-    const metrics = output === undefined ? undefined : await openMetricsFile(call, output);
-    const result = await perform({
-      summary,
-      onListed: metrics?.assertPath,
-      ...(!call.flags.recursive && { onInput: (input) => printInput(call, format, input) }),
-      onSeries: (series) => printSeries(call, metrics ? 'simple' : format, series),
+  async run(call, steps) {
+    const result = await runWithMetrics(call, {
+      run: (onListed) => verifyAndPrint(call, steps, onListed),
+      gauges: summaryGauges,
+      failureGauges: (error) => listFailureGauges(call, error),
     });
-    const hasRows = result.fleet
-      ? fleetEntries(call, result.fleet).length > 0
-      : result.inputs.some((input) => isShown(call, input));
-    if (format === 'json' || (hasRows && (format === 'table' || format === 'fields'))) print(result);
-    if (format === 'prometheus' && !metrics) writeReport(await formatMetrics(call, result));
-    if (summary || result.folders.length > 0 || result.maxAgeMs !== null)
-      printTotals(call, result, { hasText: format === 'simple' || metrics !== undefined, summary });
-    await metrics?.write(result);
     return toExitStatus(result.verdict);
   },
 });
@@ -122,6 +107,29 @@ export const verify = verifyCommand.call;
 export function toExitStatus(verdict: VerifyResult['verdict']): 'good' | 'damage' | 'failed' {
   if (verdict === 'good') return 'good';
   return verdict === 'damaged' ? 'damage' : 'failed';
+}
+
+async function verifyAndPrint(
+  call: VerifyCall,
+  { perform, print }: CommandSteps<VerifyOptions, VerifyResult>,
+  onListed: VerifyOptions['onListed'],
+): Promise<VerifyResult> {
+  const format = formatOrMetrics(call);
+  const hasMetricsFile = call.flags.output !== undefined;
+  const summary = call.flags.summary || format === 'prometheus';
+  const result = await perform({
+    summary,
+    onListed,
+    ...(!call.flags.recursive && { onInput: (input) => printInput(call, format, input) }),
+    onSeries: (series) => printSeries(call, hasMetricsFile ? 'simple' : format, series),
+  });
+  const hasRows = result.fleet
+    ? fleetEntries(call, result.fleet).length > 0
+    : result.inputs.some((input) => isShown(call, input));
+  if (format === 'json' || (hasRows && (format === 'table' || format === 'fields'))) print(result);
+  if (summary || result.folders.length > 0 || result.maxAgeMs !== null)
+    printTotals(call, result, { hasText: format === 'simple' || hasMetricsFile, summary });
+  return result;
 }
 
 function isShown({ flags }: VerifyCall, input: VerifiedInput): boolean {
@@ -149,25 +157,10 @@ function printTotals(
   if (hasText && !quiet) writeReport(result.fleet ? seriesCountLine(result.fleet) : backupCountLine(result));
 }
 
-/** Returns the steps for the file of metrics. Throws if an identity is unreadable, after it has recorded the failure. */
-async function openMetricsFile(call: VerifyCall, path: string) {
-  const { assertMetricsPath, writeMetricsFile } = await import('../../output/metrics-file.ts');
-  const context = await call.context().catch(async (error: unknown) => {
-    // The metrics of an earlier success must not stay.
-    if (error instanceof ToolError && path.endsWith('.prom') && isFile(path)) {
-      const { failAll } = await import('./verify-series.ts');
-      writeMetricsFile(path, await formatMetrics(call, await failAll(call.operands, error)), plainContext());
-    }
-    throw error;
-  });
-  return {
-    assertPath: (operands: readonly ListedOperand[]) => assertMetricsPath(path, operands),
-    write: async (result: VerifyResult) => writeMetricsFile(path, await formatMetrics(call, result), context),
-  };
-}
-
-/** Labels the metrics with the directories of the inputs, which stay the same while the files in them change. */
-function formatMetrics({ operands }: VerifyCall, result: VerifyResult): Promise<string> {
-  const directories = new Set(operands.map((operand) => operandDirectory(operand)));
-  return metricsText(summaryGauges(result), [...directories].sort().join(','));
+/** Returns the gauges for the file of a check that an error has prevented, such as an unreadable identity. */
+async function listFailureGauges(call: VerifyCall, error: unknown): Promise<Gauge[] | undefined> {
+  const isFailure = error instanceof ToolError && error.code !== 'interrupted';
+  if (!isFailure || call.flags.output === undefined) return undefined;
+  const { failAll } = await import('./verify-series.ts');
+  return summaryGauges(await failAll(call.operands, error));
 }

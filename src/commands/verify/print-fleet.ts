@@ -1,6 +1,7 @@
 /** Prints the result of `verify --recursive`: one row for each series, and the totals. */
 import { escapeControls } from '../../base/text/go-text.ts';
 import { plural } from '../../base/text/humanize.ts';
+import { timeText } from '../../base/text/time.ts';
 import type { CommandCall } from '../../ui/command.ts';
 import { writeNotice, writeReport } from '../../ui/output.ts';
 import { encodeJson } from '../../ui/print/json.ts';
@@ -9,7 +10,6 @@ import { wrapped } from '../../ui/print/text.ts';
 import { writeVerdicts } from '../../ui/print/verdict-colours.ts';
 import type { ReportEntry, ReportValue } from '../../ui/report-entry.ts';
 import type { VerifiedFleet, VerifiedSeries } from './series-row.ts';
-import { timeText } from './states.ts';
 
 type Call = Pick<CommandCall, 'flags' | 'environment'>;
 

@@ -1,12 +1,10 @@
 /** The metrics of a summary of backups. docs/reference/metrics.md lists them. */
 import { operandDirectory } from '../../input/operand.ts';
-import type { Gauge, GaugeSample } from '../../ui/print/metrics.ts';
+import { type Gauge, type GaugeSample, toSeconds } from '../../ui/print/metrics.ts';
 import { toSeriesRow } from './print-summary.ts';
 import type { VerifyResult } from './result.ts';
 import type { VerifiedSeries } from './series-row.ts';
 import { BACKUP_STATES, type BackupState } from './states.ts';
-
-const toSeconds = (time: string | null): number => (time ? Math.floor(Date.parse(time) / 1000) : 0);
 
 const countIn = ({ goodCount, failures }: VerifiedSeries, wanted: BackupState): number =>
   wanted === 'good' ? goodCount : failures.filter(({ state }) => state === wanted).length;

@@ -1,6 +1,8 @@
 /** Formats the result of `verify` as a series of backups: one line or row for each, the notices and the totals. */
 import { escapeControls } from '../../base/text/go-text.ts';
 import { humanizeBytes, plural } from '../../base/text/humanize.ts';
+import { timeText } from '../../base/text/time.ts';
+import { findDataTimeMs } from '../../check/backup-age.ts';
 import { countsAsDamage } from '../../check/outcome.ts';
 import { inOrderOfTime } from '../../input/backup-list.ts';
 import { isOutsideLayout } from '../../input/layouts.ts';
@@ -10,7 +12,7 @@ import type { ReportEntry } from '../../ui/report-entry.ts';
 import type { JudgedText } from '../../ui/print/verdict-colours.ts';
 import { summarizeWarnings, type VerifiedInput, type VerifyResult } from './result.ts';
 import type { VerifiedSeries } from './series-row.ts';
-import { BACKUP_STATES, type BackupState, timeText } from './states.ts';
+import { BACKUP_STATES, type BackupState } from './states.ts';
 
 /** Returns the state under which an input is counted. */
 function toState({ verdict }: VerifiedInput): BackupState {
@@ -51,8 +53,8 @@ export function toSeriesRow(path: string, result: VerifyResult): VerifiedSeries 
       reason: describeProblem(input),
     })),
     skippedCount: result.skipped.length,
-    newestAt: inputs.find((input) => input.path === result.newest)?.modifiedAt ?? null,
-    newestGoodAt: newestGood?.modifiedAt ?? null,
+    newestAt: findJudgedTime(result, result.newest),
+    newestGoodAt: findJudgedTime(result, result.newestGood),
     sizeBytes: newestGood?.sizeBytes ?? null,
     revision: newestGood?.facts.revision ?? null,
     advanced,
@@ -60,6 +62,13 @@ export function toSeriesRow(path: string, result: VerifyResult): VerifiedSeries 
     alarms: [...new Set(inputs.flatMap(({ alarms }) => alarms))],
     warnings,
   };
+}
+
+/** Returns the time of an input as `--max-age` judges it, so that an alert on the metrics agrees with the verdict. */
+function findJudgedTime({ inputs, maxAgeMs }: VerifyResult, path: string | null): string | null {
+  const { modifiedAt = null, kubernetes } = inputs.find((input) => input.path === path) ?? {};
+  if (modifiedAt === null || maxAgeMs === null) return modifiedAt;
+  return new Date(findDataTimeMs(Date.parse(modifiedAt), kubernetes)).toISOString();
 }
 
 /** Returns one line for each backup. */
@@ -142,8 +151,12 @@ export function noticeLines(
   ];
 }
 
-function describeAge({ inputs, newest }: VerifyResult, limit: string): string {
+function describeAge({ inputs, newest, checkedAt, maxAgeMs }: VerifyResult, limit: string): string {
   const input = inputs.find(({ path }) => path === newest);
   if (!input) return `there is no backup within ${limit}`;
-  return `the newest backup, ${input.path} of ${timeText(input.modifiedAt!)}, is older than ${limit}`;
+  const backup = `the newest backup, ${input.path} of ${timeText(input.modifiedAt!)}`;
+  const isFileOld = Date.parse(checkedAt) - Date.parse(input.modifiedAt!) > maxAgeMs!;
+  if (isFileOld) return `${backup}, is older than ${limit}`;
+  const lastWrite = timeText(input.kubernetes!.lastWriteAt!);
+  return `${backup}, has data that is older than ${limit}: Kubernetes last wrote to it at about ${lastWrite}`;
 }

@@ -1,6 +1,7 @@
 /** Formats one input of `verify`: the verdict, the input, the damage and the next step. */
 import { humanizeBytes, plural, withCommas } from '../../base/text/humanize.ts';
-import { describeKeys } from '../../check/kube-needs.ts';
+import { timeText } from '../../base/text/time.ts';
+import { describeKeys, describeNodeVersions } from '../../check/kube-needs.ts';
 import { countsAsDamage } from '../../check/outcome.ts';
 import { hasLayer } from '../../check/report.ts';
 import { describeCode, type ErrorCode } from '../../errors.ts';
@@ -9,7 +10,6 @@ import { flagText } from '../../ui/flags.ts';
 import { findingLines, groupFindings } from '../../ui/print/findings.ts';
 import { headLine, labeledLine, memberText, nextStepLines } from '../../ui/print/text.ts';
 import type { VerifiedCluster, VerifiedInput, VerifiedLayer } from './result.ts';
-import { timeText } from './states.ts';
 import type { OriginJson } from '../../store/schema/origin.ts';
 import type { JudgedText } from '../../ui/print/verdict-colours.ts';
 
@@ -40,7 +40,7 @@ export function verifyText(input: VerifiedInput, { isVerbose }: { isVerbose: boo
   const head = [
     headLine(path, input.verdictText),
     isRead ? summaryLine(input) : '',
-    kubernetesLine(input),
+    kubernetesLines(input),
     origin ? originLine(origin, { isVerbose }) : '',
     cluster && (isVerbose || !isPlainMatch(input)) ? labeledLine('cluster', describeCluster(cluster)) : '',
   ].join('');
@@ -94,14 +94,19 @@ function summaryLine({ kind, facts, contentBytes, findings, includedPaths }: Ver
 }
 
 /** The damage names the keys that are unusable. */
-function kubernetesLine({ kubernetes, damageCount }: VerifiedInput): string {
+function kubernetesLines({ kubernetes, damageCount }: VerifiedInput): string {
   if (!kubernetes || damageCount > 0) return '';
-  const { lastWriteAt, encryptionKeys } = kubernetes;
+  const { lastWriteAt, encryptionKeys, nodeVersions } = kubernetes;
   const parts = [
     ...(lastWriteAt === null ? [] : [`last write ~${timeText(lastWriteAt)}`]),
     ...(encryptionKeys.length === 0 ? [] : [`needs ${describeKeys(encryptionKeys)}`]),
   ];
-  return parts.length === 0 ? '' : labeledLine('k8s', parts.join('; '));
+  return [
+    parts.length === 0 ? '' : labeledLine('k8s', parts.join('; ')),
+    nodeVersions.length === 0
+      ? ''
+      : labeledLine('version', `Kubernetes ${describeNodeVersions(nodeVersions)}`),
+  ].join('');
 }
 
 /** Returns whether the comparison with the cluster is as expected, so that it needs no line of its own. */

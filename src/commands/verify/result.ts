@@ -31,7 +31,7 @@ export interface VerifyResult {
   advanced: boolean | null;
   /** The maximum age. */
   maxAgeMs: number | null;
-  /** Whether there is a maximum age, and no input is within it. */
+  /** Whether there is a maximum age, and the newest input, or the last write of Kubernetes in it, exceeds it. */
   tooOld: boolean;
   /** Doubts about the inputs as a series of backups, and the warnings of each input. They do not change the verdict. */
   warnings: string[];

@@ -25,9 +25,9 @@ export interface VerifiedSeries {
   failures: SeriesFailure[];
   /** Number of entries that were not checked. */
   skippedCount: number;
-  /** Time of the newest backup. */
+  /** Time of the newest backup. With a maximum age, it is that of the last write of Kubernetes, if that is earlier. */
   newestAt: string | null;
-  /** Time of the newest good backup. */
+  /** The same time of the newest good backup. */
   newestGoodAt: string | null;
   /** Size of that file. */
   sizeBytes: number | null;
@@ -35,7 +35,7 @@ export interface VerifiedSeries {
   revision: number | null;
   /** Whether that revision is above that of the good backup before it. */
   advanced: boolean | null;
-  /** Whether there is a maximum age, and no backup is within it. */
+  /** Whether there is a maximum age, and the newest backup, or the last write of Kubernetes in it, exceeds it. */
   tooOld: boolean;
   /** Names of the alarms in its backups, such as `NOSPACE`. */
   alarms: string[];

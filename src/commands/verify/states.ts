@@ -6,8 +6,3 @@
  */
 export const BACKUP_STATES = ['damaged', 'missing', 'unchecked', 'foreign', 'good'] as const;
 export type BackupState = (typeof BACKUP_STATES)[number];
-
-/** Formats a time without its milliseconds. */
-export function timeText(time: number | string): string {
-  return new Date(time).toISOString().replace(/\.\d+Z$/, 'Z');
-}

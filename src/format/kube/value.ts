@@ -8,7 +8,7 @@ import { bytes, embed, text } from '../proto/field.ts';
 import { type JsonObject, parseJson } from '../proto/json-ids.ts';
 import { message } from '../proto/message.ts';
 import { decodeEncryptedPrefix, isEncrypted } from './encrypted-prefix.ts';
-import { membersOf } from './members.ts';
+import { membersOf, textAt } from './members.ts';
 import { decodeKubeObject, emptyObject, type KeptPart } from './object.ts';
 import { isText, type RawField, readRawFields } from './raw-fields.ts';
 import { base64 } from './scalars.ts';
@@ -62,6 +62,24 @@ const ENVELOPE = message('Unknown', {
 
 /** apiserver `kmsv2.EncryptedObject`. */
 const KMS_OBJECT = message('EncryptedObject', { keyId: text(2) });
+
+/** The path to `status.nodeInfo.kubeletVersion` of a `v1.Node`. */
+const NODE = message('Node', {
+  status: embed(
+    3,
+    message('NodeStatus', { nodeInfo: embed(7, message('NodeSystemInfo', { kubeletVersion: text(7) })) }),
+  ),
+});
+
+/** Returns the version that a Node reports, or the empty string. It skips the other fields of a protobuf object. */
+export function decodeKubeletVersion(value: Uint8Array): string {
+  if (latin1(value.subarray(0, PROTOBUF_MAGIC.length)) !== PROTOBUF_MAGIC)
+    return textAt(parseObject(value), 'status.nodeInfo.kubeletVersion');
+  const { value: node } = attempt(() =>
+    NODE.decode(ENVELOPE.decode(value.subarray(PROTOBUF_MAGIC.length)).raw),
+  );
+  return node?.status?.nodeInfo?.kubeletVersion ?? '';
+}
 
 /** Decodes a value completely. `object` may lack what lies outside the kept part. */
 export function decodeKubeValue(value: Uint8Array, kept?: KeptPart): KubeValue {

@@ -30,6 +30,9 @@ export type Gauge = readonly [
   value: number | boolean | undefined | readonly GaugeSample[],
 ];
 
+/** Returns a time as the value of a gauge, or 0 if there is none. */
+export const toSeconds = (time: string | null): number => (time ? Math.floor(Date.parse(time) / 1000) : 0);
+
 /** Formats gauges. Every sample has the label `directory`, so that several jobs can share a node exporter. */
 export async function metricsText(gauges: readonly Gauge[], directory: string): Promise<string> {
   const prometheus = await import('prom-client');

@@ -149,7 +149,7 @@ test('accepts that bundle with its own file, and rejects an unsafe name in a man
 
 test('names the paths of a kubeadm host that a backup of its cluster lacks', (t) => {
   const root = new Root(hostTree(t, { ...apiServerFiles('{}'), 'etc/kubernetes/pki/ca.key': 'key' }));
-  const needs = { lastWriteAt: null, caFingerprints: [], encryptionKeys: [] };
+  const needs = { lastWriteAt: null, caFingerprints: [], encryptionKeys: [], nodeVersions: [] };
   const paths = ['/etc/kubernetes/pki', ENCRYPTION_FILE].map((path) => root.resolve(path));
   assert.deepEqual(listMissingPaths(root, needs, new Map()), paths);
   const withPki = new Map([['included-files/etc/kubernetes/pki/ca.key', KEY]]);

@@ -11,6 +11,8 @@ const TESTS = flagEffectTests(
     etcd: ['drill backup.db', '--etcd=', /must not be empty/],
     output: [FAILING, '-o data', /data exists/],
     'start-timeout': ['drill backup.db', '--start-timeout 1ms', /did not answer/],
+    'write-out': [FAILING, '-w prometheus', /^etcdkit_drill_success\S* 0$/m],
+    'max-age': ['drill backup.db', '--max-age 1ms', /TOO OLD/],
     exclude: ['drill backups --etcd absent', '--exclude a.db', /a\.db is skipped/],
     'encryption-config': 'commands/drill/drill.gate.test.ts',
     until: [FAILING, '--until 999', /is in the future/],

@@ -2,10 +2,20 @@ import assert from 'node:assert/strict';
 import { execFileSync, spawn } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { once } from 'node:events';
-import { chmodSync, existsSync, readdirSync, readFileSync, utimesSync, writeFileSync } from 'node:fs';
+import {
+  chmodSync,
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  utimesSync,
+  writeFileSync,
+} from 'node:fs';
 import { readFile } from 'node:fs/promises';
+import { hostname } from 'node:os';
 import { dirname, join } from 'node:path';
 import { test, type TestContext } from 'node:test';
+import { gzipSync } from 'node:zlib';
 import { ownCommand } from '../../../src/base/work/program.ts';
 import * as library from '../../../src/index.ts';
 import { plainContext } from '../../../src/context.ts';
@@ -147,4 +157,76 @@ test('comes up with an encryption configuration only if that decrypts every obje
   const { exitCode, stderr } = await run(encryptionConfig({ secrets: [aescbc('key1'), IDENTITY_PROVIDER] }));
   assert.match(stderr, /key key1 in \S+ does not decrypt 1 object/);
   assert.equal(exitCode, 1);
+});
+
+const sha256Of = (path: string): string => createHash('sha256').update(readFileSync(path)).digest('hex');
+
+test('records the time, the host, the server and the SHA-256 of the stored file', async (t) => {
+  const folder = writeFiles(scratch(t), { 'a.db.gz': gzipSync(readFileSync(BACKUP)) });
+  const beganMs = Date.now();
+  const { drilledAt, host, sha256, serverVersion } = await library.drill(folder);
+  assert.deepEqual([host, sha256], [hostname(), sha256Of(join(folder, 'a.db.gz'))]);
+  assert.match(serverVersion, /^3\.6\.\d+$/);
+  assert.ok(Date.parse(drilledAt) >= beganMs);
+});
+
+test('hashes a stream to its end while it restores it', (t) => {
+  const folder = writeFiles(scratch(t), {
+    'a.db': readFileSync(BACKUP),
+    'a.db.gz': gzipSync(readFileSync(BACKUP)),
+  });
+  execFileSync('tar', ['-czf', 'a.tar.gz', 'a.db'], { cwd: folder });
+  const [program, ...args] = ownCommand();
+  for (const name of readdirSync(folder)) {
+    const input = readFileSync(join(folder, name));
+    const json = execFileSync(program!, [...args, 'drill', '-', '--json'], { input, stdio: 'pipe' });
+    assert.equal(JSON.parse(json.toString()).sha256, sha256Of(join(folder, name)), name);
+  }
+});
+
+test('judges the age by the file, by its name and by the last write of Kubernetes', async (t) => {
+  const folder = scratch(t);
+  const judge = async (name: string, ageHours: number): Promise<string> => {
+    writeBackup(join(folder, name), { revision: 2, ageHours });
+    return (await library.drill(join(folder, name), { maxAge: 3_600_000 })).verdict;
+  };
+  assert.equal(await judge('fresh.db', 0), 'comes-up');
+  assert.equal(await judge('old.db', 2), 'too-old');
+  assert.equal(await judge('postdated.db', -2), 'too-old');
+  assert.equal(await judge('etcd-snapshot-a-1772442000', 0), 'too-old');
+  writeFiles(folder, { 'copy.db': readFileSync(kubernetesDatabase('k8s-small')) });
+  const { stdout, exitCode } = await runCommand(['drill', join(folder, 'copy.db'), '--max-age=26h']);
+  assert.match(stdout, /TOO OLD[^]*data of 2026-03-02T09/);
+  assert.equal(exitCode, 1);
+});
+
+test('replaces the metrics of a success after any failure', async (t) => {
+  const folder = scratch(t);
+  const [backup, file] = [join(folder, 'a.db'), join(folder, 'drill.prom')];
+  const run = (...flags: string[]) => runCommand(['drill', folder, '-w', 'prometheus', '-o', file, ...flags]);
+  writeBackup(backup, { revision: 3, ageHours: 2 });
+  assert.match((await run()).stdout, /COMES UP/);
+  const passed = readFileSync(file, 'utf8');
+  assert.match(passed, /^etcdkit_drill_success\S* 1$/m);
+  assert.ok(passed.includes(`sha256="${sha256Of(backup)}"`));
+  const assertFails = async (exitCode: number, ...flags: string[]): Promise<void> => {
+    writeFileSync(file, passed);
+    assert.equal((await run(...flags)).exitCode, exitCode);
+    assert.match(readFileSync(file, 'utf8'), /^etcdkit_drill_success\S* 0$/m);
+  };
+  await assertFails(1, '--max-age=1h');
+  await assertFails(1, '--etcd=./absent');
+  await assertFails(1, `--identity=${join(folder, 'absent')}`);
+  writeBackup(backup, { revision: 3, ageHours: 0, damage: changeValue });
+  await assertFails(3);
+});
+
+test('writes no metrics into a data directory, and no data directory under the name of metrics', async (t) => {
+  const directory = scratch(t);
+  mkdirSync(join(directory, 'member/snap'), { recursive: true });
+  writeBackup(join(directory, 'member/snap/db'), { revision: 2, ageHours: 0 });
+  const file = join(directory, 'drill.prom');
+  assert.notEqual((await runCommand(['drill', directory, '-w', 'prometheus', '-o', file])).exitCode, 0);
+  assert.equal((await runCommand(['drill', BACKUP, '-o', file])).exitCode, 2);
+  assert.equal(existsSync(file), false);
 });

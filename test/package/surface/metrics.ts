@@ -1,7 +1,8 @@
-/** The metrics of `verify`, `backup` and `serve`, with their types and labels. */
+/** The metrics of `verify`, `backup`, `drill` and `serve`, with their types and labels. */
 import { mock } from 'node:test';
 import { Registry } from 'prom-client';
 import { backupGauges } from '../../../src/commands/backup/print.ts';
+import { drillGauges } from '../../../src/commands/drill/print.ts';
 import { verify } from '../../../src/commands/verify/command.ts';
 import { summaryGauges } from '../../../src/commands/verify/print-metrics.ts';
 import { CallStats } from '../../../src/server/monitor/measure.ts';
@@ -52,7 +53,7 @@ function listServerMetrics(): Metric[] {
 }
 
 export async function describeMetrics(): Promise<Entry[]> {
-  const gauges = [...(await listVerifyGauges()), ...backupGauges(undefined)];
+  const gauges = [...(await listVerifyGauges()), ...backupGauges(undefined), ...drillGauges(undefined)];
   return [
     ...(await Promise.all(gauges.map(describeGauge))).flat(),
     ...listServerMetrics().flatMap(describeMetric),
