@@ -50,7 +50,7 @@ export interface Context {
   identities?: readonly AgeIdentity[] | undefined;
   /** The flags that a suggested command needs to read the same input, each with a leading space. */
   inputFlags?: ShellText | undefined;
-  /** Longest silence of an S3 server in milliseconds, or 0 for no limit. Defaults to 30 seconds. */
+  /** Longest silence of S3 (30 seconds by default) or of a member's backup (5 minutes) in milliseconds, or 0 for no limit. */
   networkTimeoutMs?: number | undefined;
   /** The inputs that this call has opened, by operand. Only `input/input.ts` adds to it. */
   inputs?: Map<string, InputRecord>;

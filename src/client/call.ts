@@ -2,6 +2,8 @@
 import { RpcError, STATUS } from '../rpc/status.ts';
 
 export interface CallOptions {
+  /** Longest wait for the next message in milliseconds. Absent or 0 means no limit. */
+  silenceMs?: number | undefined;
   /** Time after which the call fails with DEADLINE_EXCEEDED. It is also sent to the server. */
   timeoutMs?: number | undefined;
   /** Signal that cancels the call. */

@@ -17,6 +17,14 @@ import { type PoolOptions, Pool } from './pool.ts';
 import { needsLeader } from './retry.ts';
 import { Watch, type ClientWatchOptions } from './watch.ts';
 
+/** Default `silenceMs` of each stream. A healthy member sends nothing while it defragments, which can take minutes. */
+const SILENCE_MS: Readonly<Record<StreamMethod, number>> = {
+  Snapshot: 300_000,
+  RangeStream: 300_000,
+  // An election can have the same leader for ever.
+  Observe: 0,
+};
+
 /** Settings of a {@link Client}. Times are in milliseconds. */
 export interface ClientOptions extends PoolOptions {
   /**
@@ -67,12 +75,16 @@ export class Client {
     }
   }
 
-  /** Sends one request and yields its responses. The call is never retried after the first response. */
+  /**
+   * Sends one request and yields its responses. The call is never retried after the first response. A member that
+   * sends nothing for `silenceMs` counts as a lost connection; 0 waits forever.
+   */
   async *stream<M extends StreamMethod>(
     method: M,
     request: RequestOf<M>,
-    options: RequestOptions = {},
+    options: RequestOptions & { silenceMs?: number | undefined } = {},
   ): AsyncGenerator<ResponseOf<M>, void> {
+    const { silenceMs = SILENCE_MS[method] } = options;
     const { path, message, response } = encodeCall(method, request);
     const attempts = this.#start(method, options);
     let canRetry = true;
@@ -80,7 +92,7 @@ export class Client {
     for (;;) {
       const { channel, call } = await attempts.next();
       try {
-        const stream = channel.stream(path, call);
+        const stream = channel.stream(path, { ...call, silenceMs });
         stream.send(message);
         stream.end();
         for await (const answer of stream) {

@@ -55,7 +55,7 @@ export async function fetchSnapshot(options: FetchOptions, context: Context): Pr
   const file = new OutputFile(output, { canReplace: options.canReplace }, context);
   const pacer = new Pacer({ signal: context.signal, progress: context.progress?.('fetching') });
   const saved = await file.write(async (staged) => {
-    const fetched = await receiveBackup(options, staged, pacer, context.signal);
+    const fetched = await receiveBackup(options, staged, pacer, context);
     pacer.step('syncing');
     await context.disk.startSync(staged.fd);
     staged.seal();
@@ -104,18 +104,21 @@ function keepFailed(
 /** Summary of a received backup, which ends with its SHA-256. */
 export type ReceivedBackup = Pick<FetchReport, 'serverVersion' | 'sizeBytes' | 'sha256'>;
 
-/** Writes the server's stream to `staged` and checks its SHA-256. With `memberId`, the server must have that id. */
+/**
+ * Writes the server's stream to `staged` and checks its SHA-256. With `memberId`, the server must have that id. Throws
+ * `rpc.status` if the stream stalls.
+ */
 export function receiveBackup(
   options: EndpointOptions,
   staged: Pick<StagedFile, 'write'>,
   pacer: Pacer,
-  signal: AbortSignal | undefined,
+  context: Context,
 ): Promise<ReceivedBackup> {
   const { endpoint, memberId } = options;
   // A backup is the state of the one member that the caller chose.
-  return withClient({ ...options, fallbacks: [] }, signal, async (client) => {
+  return withClient({ ...options, fallbacks: [] }, context.signal, async (client) => {
     if (memberId !== undefined) await assertMember(client, endpoint, memberId);
-    return await streamBackup(client, staged, pacer);
+    return await streamBackup(client, staged, pacer, context);
   }).catch((error: unknown) => {
     // The pacer's report of an interruption adds that nothing was changed.
     pacer.check();
@@ -128,12 +131,13 @@ export async function streamBackup(
   client: Client,
   staged: Pick<StagedFile, 'write'>,
   pacer: Pacer,
+  { networkTimeoutMs: silenceMs }: Pick<Context, 'networkTimeoutMs'> = {},
 ): Promise<ReceivedBackup> {
   const [endpoint = ''] = client.endpoints;
   const backup = new IncomingBackup();
   let left = 0;
   let serverVersion: string | undefined;
-  for await (const { blob, remainingBytes, version } of client.stream('Snapshot', {})) {
+  for await (const { blob, remainingBytes, version } of client.stream('Snapshot', {}, { silenceMs })) {
     serverVersion ??= version === '' ? undefined : version;
     staged.write(blob, backup.size);
     backup.add(blob);

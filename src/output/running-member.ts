@@ -29,13 +29,14 @@ const TRIES = 15;
 export async function fetchDatabase(
   server: EndpointOptions,
   { path, hasTrailer }: { path: string; hasTrailer: boolean },
-  { disk, signal, progress }: Context,
+  context: Context,
 ): Promise<void> {
+  const { disk, signal, progress } = context;
   const fd = disk.create(path, FILE_MODE);
   try {
     const pacer = new Pacer({ signal, progress: progress?.('fetching') });
     const write = (bytes: Uint8Array, position: number): void => disk.write(fd, bytes, position);
-    const { sizeBytes } = await receiveBackup(server, { write }, pacer, signal);
+    const { sizeBytes } = await receiveBackup(server, { write }, pacer, context);
     if (!hasTrailer) disk.truncate(fd, sizeBytes - TRAILER_SIZE);
   } finally {
     disk.close(fd);

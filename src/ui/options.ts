@@ -18,7 +18,7 @@ export interface RunOptions {
   onNotice?: ((line: string) => void) | undefined;
   /** Receives the progress of long phases, up to fifty times a second. */
   onProgress?: ((progress: ProgressEvent) => void) | undefined;
-  /** Milliseconds to wait for a lock (10 s by default) and for S3 (30 s). 0 waits forever. */
+  /** Milliseconds to wait for a lock (10 s by default), for S3 (30 s) and for a stalled backup (5 min). 0 waits forever. */
   timeout?: number | undefined;
   /** Files with the secret keys of age, for encrypted inputs. */
   identity?: readonly string[] | undefined;

@@ -9,6 +9,7 @@ import { test, type TestContext } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { createServer as createTlsServer } from 'node:tls';
 import { verify } from '../../src/check/verify.ts';
+import { Client } from '../../src/client/client.ts';
 import { plainContext } from '../../src/context.ts';
 import { type FetchOptions, fetchSnapshot } from '../../src/output/fetch.ts';
 import { RpcError, STATUS } from '../../src/rpc/status.ts';
@@ -192,4 +193,41 @@ test('verifies the TLS certificate of the server unless that is disabled', async
     fetchSnapshot({ ...options, output: `${options.output}.2`, caFile: 'no-such.pem' }, plainContext()),
     { code: 'io.not-found', message: 'open no-such.pem: no such file or directory' },
   );
+});
+
+for (const endsAt of [-1, BLOB_SIZE])
+  test(`gives up on a stream that stalls ${endsAt < 0 ? 'before' : 'after'} its first byte`, async (t) => {
+    const stalled = await given(t, async (stream) => {
+      await send(stream, DATABASE, DIGEST, endsAt);
+      await new Promise(() => {});
+    });
+    const expected = { code: 'rpc.status', message: /^http:\S+ has sent nothing for 50ms$/, hint: /another/ };
+    await assertRefused(stalled, expected, plainContext({ networkTimeoutMs: 50 }));
+  });
+
+test('limits each silence of a stream by default, but neither their sum nor the pauses of the reader', async (t) => {
+  let sendOne = (): void => {};
+  const { options } = await given(t, async (stream) => {
+    sendOne = () => void stream.send(new Uint8Array());
+    sendOne();
+    await new Promise(() => {});
+  });
+  // The pings of the connection would expire under the fake clock.
+  const keepAlive = { intervalMs: NEVER_MS, timeoutMs: NEVER_MS };
+  const client = new Client({ endpoints: [options.endpoint], dialTimeoutMs: NEVER_MS, keepAlive });
+  t.after(() => client.close());
+  const responses = client.stream('Snapshot', {});
+  await responses.next();
+  t.mock.timers.enable({ apis: ['setTimeout'] });
+  const nextAfter = async (silenceMs: number): Promise<unknown> => {
+    t.mock.timers.tick(600_000);
+    const next = responses.next();
+    await new Promise((resolve) => setImmediate(resolve));
+    t.mock.timers.tick(silenceMs);
+    sendOne();
+    return (await next).done;
+  };
+  assert.deepEqual([await nextAfter(299_000), await nextAfter(299_000)], [false, false]);
+  await assert.rejects(nextAfter(300_000), { message: /has sent nothing for 5m/ });
+  t.mock.timers.reset();
 });
