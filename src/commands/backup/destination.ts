@@ -13,6 +13,9 @@ import { assertOutputName } from '../../output/name.ts';
 import { NAME_START } from '../../input/backup-name.ts';
 import { whileSyncing } from '../../store/new-file.ts';
 import { step } from '../../base/text/step.ts';
+import type { ServerEncryption } from '../../input/s3/write.ts';
+import { flagText } from '../../ui/flags.ts';
+import { readSseOptions, type SseOptions } from './sse.ts';
 
 const FILE_MODE = 0o600;
 const DIRECTORY_MODE = 0o700;
@@ -34,11 +37,27 @@ export interface BackupDestination {
   /** Removes a file. A missing one is not an error, because another job may have removed it. */
   remove(name: string): Promise<void>;
   leftovers(): Promise<Leftover[]>;
+  /** Whether a removal has only hidden its file, because the bucket has versioning. */
+  readonly hasOldVersions: boolean;
+  /** Shortcomings of the stored files. */
+  readonly warnings: readonly string[];
 }
 
-/** Throws `usage` for a URL of another scheme, for a new `REMOTE:PATH`, and for a name that stands for a stream or an archive. */
-export async function openDestination(path: string, context: Context): Promise<BackupDestination> {
-  if (isS3Url(path)) return await inS3(path, context);
+/**
+ * Throws `usage` for a URL of another scheme, for a new `REMOTE:PATH`, for a name that stands for a stream or an archive,
+ * and for server-side encryption of a directory.
+ */
+export async function openDestination(
+  path: string,
+  context: Context,
+  options: SseOptions = {},
+): Promise<BackupDestination> {
+  const encryption = readSseOptions(options);
+  if (isS3Url(path)) return await inS3(path, encryption, context);
+  if (encryption)
+    throw new UsageError('usage', 'server-side encryption needs a destination in S3', {
+      hint: `to encrypt the backups in a directory, pass ${flagText('encrypt-to')}`,
+    });
   if (path === '') throw new UsageError('usage', 'the destination is empty');
   assertNoOtherCloud(path);
   assertOutputName(path, 'plain', 'backup');
@@ -85,6 +104,8 @@ function inDirectory(directory: string, { disk, signal, progress }: Context): Ba
       staged.commitNew();
     },
     remove,
+    hasOldVersions: false,
+    warnings: [],
     leftovers: async () =>
       listNames(directory)
         .filter(isTemporaryName)
@@ -92,13 +113,16 @@ function inDirectory(directory: string, { disk, signal, progress }: Context): Ba
   };
 }
 
-async function inS3(prefix: string, context: Context): Promise<BackupDestination> {
+async function inS3(
+  prefix: string,
+  encryption: ServerEncryption | undefined,
+  context: Context,
+): Promise<BackupDestination> {
   const { readObject, statObject } = await import('../../input/s3/read.ts');
   const { abortUpload, listUploads, removeObject, writeObject } = await import('../../input/s3/write.ts');
   /** Returns whether the object is gone. Asked to remove a missing one, rclone can remove an object at its prefix. */
   async function discard(url: string): Promise<boolean> {
-    const { signal: _, ...uninterrupted } = context;
-    const mayExist = await statObject(url, uninterrupted).then(Boolean, () => true);
+    const mayExist = await statObject(url, context, { isInterruptible: false }).then(Boolean, () => true);
     return (
       !mayExist ||
       (await removeObject(url, context).then(
@@ -107,13 +131,23 @@ async function inS3(prefix: string, context: Context): Promise<BackupDestination
       ))
     );
   }
+  const warnings: string[] = [];
+  let hasOldVersions = false;
   return {
+    warnings,
+    get hasOldVersions() {
+      return hasOldVersions;
+    },
     async store(name, content, check) {
       const url = childPath(prefix, name);
       let isStored = false;
       try {
-        await writeObject(url, content, context);
+        const confirmed = await writeObject(url, content, context, encryption);
         isStored = true;
+        if (encryption && confirmed !== encryption.ServerSideEncryption)
+          warnings.push(
+            `the server has not confirmed the server-side encryption of ${url}, and may have ignored it`,
+          );
         await check(readObject(url, context, content.size)).catch((error: unknown) => {
           if (!(error instanceof ToolError) || error.code !== 'io.not-found') throw error;
           throw new ToolError('s3.changed', `${url} was removed before it could be read back`, {
@@ -133,7 +167,9 @@ async function inS3(prefix: string, context: Context): Promise<BackupDestination
         throw new ToolError(error.code, message, { hint: 'delete that object if it exists', cause: error });
       }
     },
-    remove: (name) => removeObject(childPath(prefix, name), context),
+    async remove(name) {
+      if (await removeObject(childPath(prefix, name), context)) hasOldVersions = true;
+    },
     async leftovers() {
       const start = childPath(prefix, NAME_START);
       return (await listUploads(start, context)).map((upload) => ({

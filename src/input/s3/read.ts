@@ -5,25 +5,30 @@ import { Pacer } from '../../base/work/pacer.ts';
 import { ToolError } from '../../errors.ts';
 import type { Context } from '../../context.ts';
 import type { FolderEntry } from '../folder-entry.ts';
-import { connectToS3, requestS3, s3Error, type S3Failure } from './client.ts';
+import { connectToS3, requestS3, type S3Session } from './client.ts';
+import { isDenied, s3Error } from './failure.ts';
+import type { S3Failure } from './retry.ts';
 import { parseS3Url } from './url.ts';
 
 /** Number of consecutive attempts without a new byte, after which a download fails. */
 const ATTEMPTS_MAX = 3;
 const RETRY_DELAY_MS = 100;
-/** Longest outage that a download waits for, once it has begun. */
-const OUTAGE_MS_MAX = 10_000;
-const OUTAGE_DELAY_MS = 1000;
+/** Limit of consecutive pages without a new key. S3 sends such pages while it passes over delete markers. */
+const IDLE_PAGES_MAX = 1000;
 const NOT_FOUND = 404;
 
 /** Returns the objects and prefixes directly below `url`, sorted by name. */
 export function listPrefix(url: string, context: Context): Promise<FolderEntry[]> {
   const { Bucket, Key } = parseS3Url(url);
   const Prefix = Key === '' || Key.endsWith('/') ? Key : `${Key}/`;
-  return requestS3(`list ${url}`, context, async ({ sdk, client }, options) => {
-    const entries: FolderEntry[] = [];
+  return requestS3({ verb: 'list', url }, context, async ({ sdk, client, options }) => {
+    // A page can repeat the last key of the one before it.
+    const distinct = new Map<string, FolderEntry>();
+    const add = (entry: FolderEntry): void => void distinct.set(`${entry.isDirectory} ${entry.name}`, entry);
+    const tokens = new Set<string>();
+    let idlePageCount = 0;
     let ContinuationToken: string | undefined;
-    do {
+    for (;;) {
       const command = new sdk.ListObjectsV2Command({ Bucket, Prefix, Delimiter: '/', ContinuationToken });
       const page = await client.send(command, options);
       const keys = [
@@ -34,22 +39,27 @@ export function listPrefix(url: string, context: Context): Promise<FolderEntry[]
         throw new ToolError('s3.failed', `cannot list ${url}: the server has listed another prefix`, {
           hint: 'remove any // or /./ from the URL',
         });
+      const countBefore = distinct.size;
       for (const { Prefix: key = '' } of page.CommonPrefixes ?? [])
-        entries.push({ name: key.slice(Prefix.length).replace(/(?<=.)\/$/, ''), isDirectory: true });
+        add({ name: key.slice(Prefix.length).replace(/(?<=.)\/$/, ''), isDirectory: true });
       for (const { Key: key = '', Size: sizeBytes, LastModified: time } of page.Contents ?? [])
-        entries.push({
+        add({
           name: key.slice(Prefix.length),
           isDirectory: false,
           sizeBytes,
           modifiedMs: time?.getTime(),
         });
-      const next = page.NextContinuationToken;
-      if (page.IsTruncated !== false && (!next || next === ContinuationToken))
+      if (page.IsTruncated === false) break;
+      ContinuationToken = page.NextContinuationToken;
+      if (!ContinuationToken)
         throw new ToolError('s3.failed', `cannot list ${url}: the server sent only a part of the list`);
-      ContinuationToken = page.IsTruncated === false ? undefined : next;
-    } while (ContinuationToken !== undefined);
-    // A page can repeat the last key of the one before it.
-    const distinct = new Map(entries.map((entry) => [`${entry.isDirectory} ${entry.name}`, entry]));
+      idlePageCount = distinct.size > countBefore ? 0 : idlePageCount + 1;
+      if (tokens.has(ContinuationToken) || idlePageCount === IDLE_PAGES_MAX)
+        throw new ToolError('s3.failed', `cannot list ${url}: the list makes no progress`, {
+          hint: 'check the server at AWS_ENDPOINT_URL, and any gateway in front of it',
+        });
+      tokens.add(ContinuationToken);
+    }
     // Some programs store a folder as an empty object whose key is the prefix, with or without its slash, or ends in `_$folder$`.
     return [...distinct.values()]
       .filter(({ name }) => name !== '' && !name.endsWith('_$folder$'))
@@ -58,11 +68,43 @@ export function listPrefix(url: string, context: Context): Promise<FolderEntry[]
   });
 }
 
+/**
+ * Rethrows the error of a request for an object, as NoSuchKey if the object is denied only because it does not exist.
+ * S3 does that unless the whole bucket may be listed. A policy for `etcd/*` also denies the key `etcd`.
+ */
+async function explainDenial(
+  error: unknown,
+  url: string,
+  { sdk, client, options }: S3Session,
+): Promise<never> {
+  if (!isDenied(error)) throw error;
+  const { Bucket, Key } = parseS3Url(url);
+  for (const Prefix of [Key, `${Key}/`]) {
+    // The key itself would be the first of the list.
+    const command = new sdk.ListObjectsV2Command({ Bucket, Prefix, Delimiter: '/', MaxKeys: 1 });
+    const page = await client.send(command, options).catch((failure: unknown) => {
+      if (!isDenied(failure)) throw failure;
+    });
+    if (!page) continue;
+    const { Contents = [], CommonPrefixes = [], IsTruncated } = page;
+    const isConclusive = IsTruncated === false || Contents.length + CommonPrefixes.length > 0;
+    if (!isConclusive || Contents.some((object) => object.Key === Key)) break;
+    throw { name: 'NoSuchKey' };
+  }
+  throw error;
+}
+
 /** Returns the size and time of an object, or undefined if it does not exist. */
-export async function statObject(url: string, context: Context): Promise<FolderEntry | undefined> {
+export async function statObject(
+  url: string,
+  context: Context,
+  { isInterruptible = true } = {},
+): Promise<FolderEntry | undefined> {
   const object = parseS3Url(url);
   if (object.Key === '' || object.Key.endsWith('/')) return undefined;
-  return await requestS3(`read ${url}`, context, async ({ sdk, client }, options) => {
+  return await requestS3({ verb: 'read', url }, context, async (given) => {
+    const session = isInterruptible ? given : { ...given, options: {} };
+    const { sdk, client, options } = session;
     const head = await client
       .send(new sdk.HeadObjectCommand(object), options)
       .catch(async (error: S3Failure) => {
@@ -73,6 +115,11 @@ export async function statObject(url: string, context: Context): Promise<FolderE
         const answer = await client.send(new sdk.GetObjectCommand(object), options);
         (answer.Body as Readable).destroy();
         return answer;
+      })
+      .catch((error: unknown) => explainDenial(error, url, session))
+      .catch((error: S3Failure) => {
+        if (error.name !== 'NoSuchKey') throw error;
+        return undefined;
       });
     const name = object.Key.slice(object.Key.lastIndexOf('/') + 1);
     return (
@@ -101,9 +148,12 @@ function startDownload(
   { first, listedBytes }: { first: Download | undefined; listedBytes: number | undefined },
   context: Context,
 ): Promise<Download> {
-  return requestS3(`read ${url}`, context, async ({ sdk, client }, options) => {
+  return requestS3({ verb: 'read', url }, context, async (session) => {
+    const { sdk, client, options } = session;
     const resumed = first && { Range: `bytes=${from}-`, IfMatch: first.etag };
-    const answer = await client.send(new sdk.GetObjectCommand({ ...parseS3Url(url), ...resumed }), options);
+    const answer = await client
+      .send(new sdk.GetObjectCommand({ ...parseS3Url(url), ...resumed }), options)
+      .catch((error: unknown) => explainDenial(error, url, session));
     const body = answer.Body as Readable;
     const [, start = 0, size = answer.ContentLength ?? listedBytes] =
       /(\d+)-\d+\/(\d+)/.exec(answer.ContentRange ?? '') ?? [];
@@ -128,19 +178,6 @@ function startDownload(
   });
 }
 
-/** Repeats a request while the server is unavailable. The retries of the SDK end within a second. */
-async function afterOutage<T>(request: () => Promise<T>, limitMs: number): Promise<T> {
-  const endMs = performance.now() + limitMs;
-  for (; ; await sleep(OUTAGE_DELAY_MS)) {
-    try {
-      return await request();
-    } catch (error) {
-      if (!(error instanceof ToolError) || error.code !== 's3.failed' || performance.now() > endMs)
-        throw error;
-    }
-  }
-}
-
 /**
  * Yields the bytes of an object, and resumes after a stalled or cut body. Throws `s3.` and `io.` errors, and
  * `s3.changed` if the object does not have the size with which it was listed.
@@ -159,8 +196,7 @@ export async function* readObject(
   let first: Download | undefined;
   let doneBytes = 0;
   for (let attempt = 1; ; attempt++) {
-    const start = (): Promise<Download> => startDownload(url, doneBytes, { first, listedBytes }, context);
-    const download = await (first ? afterOutage(start, Math.min(timeoutMs, OUTAGE_MS_MAX)) : start());
+    const download = await startDownload(url, doneBytes, { first, listedBytes }, context);
     first ??= download;
     if (first.sizeBytes !== (listedBytes ?? first.sizeBytes)) {
       first.body.destroy();

@@ -10,9 +10,10 @@ export {
   ListObjectsV2Command,
   PutObjectCommand,
   S3Client,
+  type S3ClientConfig,
   UploadPartCommand,
 } from '@aws-sdk/client-s3';
-export { getProfileName, loadSharedConfigFiles } from '@smithy/core/config';
+export { loadSharedConfigFiles } from '@smithy/core/config';
 export { HttpProxyAgent } from 'http-proxy-agent';
 export { HttpsProxyAgent } from 'https-proxy-agent';
 export { getProxyForUrl } from 'proxy-from-env';

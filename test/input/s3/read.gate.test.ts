@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { gzipSync } from 'node:zlib';
 import { plainContext } from '../../../src/context.ts';
-import { listPrefix } from '../../../src/input/s3/read.ts';
+import { listPrefix, readObject, statObject } from '../../../src/input/s3/read.ts';
 import { restoreSnapshot } from '../../../src/commands/restore/restore.ts';
 import { verifySnapshot } from '../../../src/check/verify-input.ts';
 import { tarOf } from '../../support/archives.ts';
@@ -111,7 +111,7 @@ test('retries a 503, and reports one that stays', async (t) => {
   stub.intercept = (_, response) => stub.requests.length % 2 === 1 && sendError(response, 503, 'SlowDown');
   assert.equal((await verifySnapshot(URL, {}, context)).verdict, 'GOOD');
   stub.intercept = (_, response) => sendError(response, 503, 'SlowDown');
-  await assertUnchecked(t, 's3.failed');
+  await assertUnchecked(t, 's3.failed', { networkTimeoutMs: 100 });
 });
 
 test('names expired credentials', async (t) => {
@@ -184,4 +184,62 @@ test('skips a listed object that is not found only if a new listing lacks it', a
   assert.equal((await verifyAll(['s3://bucket/'])).outcome, 'failed');
   stub.intercept = ({ key }) => key === 'a b.db' && stub.objects.delete('b.db') && false;
   assert.equal((await verifyAll(['s3://bucket/'])).outcome, 'good');
+});
+
+/** Answers each listing with the page that `pageAt` returns for the number of the request. */
+function sendPages(stub: S3Stub, pageAt: (number: number) => { key?: string; token?: string }): void {
+  stub.intercept = (_, response) => {
+    const { key, token } = pageAt(stub.requests.length);
+    const item = key ? `<Contents><Key>${key}</Key><Size>1</Size></Contents>` : '';
+    const next = token ? `<NextContinuationToken>${token}</NextContinuationToken>` : '';
+    const content = `${item}${next}<IsTruncated>${Boolean(token)}</IsTruncated>`;
+    return Boolean(response.end(`<ListBucketResult>${content}</ListBucketResult>`));
+  };
+}
+
+test('ends a listing whose tokens go round', async (t) => {
+  const stub = await S3Stub.start(t);
+  sendPages(stub, (number) => ({ key: `k${number}`, token: `t${number % 2}` }));
+  await assert.rejects(listPrefix('s3://bucket/', context), { code: 's3.failed', message: /no progress/ });
+  assert.equal(stub.requests.length, 3);
+});
+
+test('ends a listing with new tokens but no new key', async (t) => {
+  const stub = await S3Stub.start(t);
+  sendPages(stub, (number) => ({ key: 'k', token: `t${number}` }));
+  await assert.rejects(listPrefix('s3://bucket/', context), { code: 's3.failed', message: /no progress/ });
+});
+
+test('lists beyond the empty pages of a bucket with many delete markers', async (t) => {
+  const stub = await S3Stub.start(t);
+  sendPages(stub, (number) => (number < 20 ? { token: `t${number}` } : { key: 'k' }));
+  assert.equal((await listPrefix('s3://bucket/', context)).length, 1);
+});
+
+/** Allows only `etcd/*`. As in S3, a missing key is then denied too. */
+function allowOnePrefix(stub: S3Stub, deniedKey?: string): void {
+  stub.intercept = ({ key, query }, response) => {
+    const isListing = query.has('list-type');
+    const isInside = (isListing ? query.get('prefix')! : key).startsWith('etcd/');
+    const isAllowed = isInside && (isListing || (stub.objects.has(key) && key !== deniedKey));
+    return !isAllowed && sendError(response, 403, 'AccessDenied');
+  };
+}
+
+test('reads a folder without its slash under a policy for one prefix', async (t) => {
+  const stub = await S3Stub.start(t);
+  stub.objects.set('etcd/a.db', BACKUP).set('etcd/b/x.tar', tarOf({ 'one.db': BACKUP }));
+  allowOnePrefix(stub);
+  for (const url of ['s3://bucket/etcd', 's3://bucket/etcd/b', 's3://bucket/etcd/b/x.tar/one.db'])
+    assert.equal((await verifyAll([url])).outcome, 'good', url);
+});
+
+test('tells a missing object from a denied one under a policy for one prefix', async (t) => {
+  const stub = await S3Stub.start(t);
+  stub.objects.set('etcd/a.db', BACKUP).set('other/a.db', BACKUP);
+  allowOnePrefix(stub, 'etcd/a.db');
+  assert.equal(await statObject('s3://bucket/etcd/a', context), undefined);
+  await assert.rejects(readObject('s3://bucket/etcd/a', context).next(), { code: 'io.not-found' });
+  for (const key of ['etcd/a.db', 'other/a.db', 'other'])
+    await assert.rejects(statObject(`s3://bucket/${key}`, context), { code: 'io.permission' });
 });
