@@ -8,7 +8,7 @@ Recover      doctor, runbook   Explain why etcd is down and what to type next, o
              member            Stop, start or replace this host's member, or install a restore
              restore           Restore a backup to the data directories of a new cluster
              recover           Write a sound backup from damaged files, WALs and older backups
-             backup, save      Store and prune dated backups, or save one (also: snapshot save)
+             backup, save      Store, list and prune dated backups, or save one (snapshot save)
              edit, defrag      Compact, delete keys, clear alarms, reset access, or free space
              bundle            Put a member or a backup into one file with a manifest
 Check        verify, status    Verify backups and data directories, or summarize one

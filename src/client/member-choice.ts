@@ -15,6 +15,9 @@ const ANSWER_TIMEOUT_MS = 10_000;
 export interface HealthyMember {
   endpoint: string;
   clusterId: bigint;
+  memberId: bigint;
+  /** The members that it knows. A proxy lists none of them. */
+  members: Array<{ id: bigint; name: string; clientUrls: string[] }>;
   /** Revision of the cluster. A later backup of this member has at least this revision. */
   revision: number;
   /** The alarms that etcd reports, in its words. */
@@ -51,10 +54,13 @@ function probeMember(server: EndpointOptions, signal: AbortSignal | undefined): 
     const active =
       errors.length > 0 ? await client.call('Alarm', {}, options).catch(failureOfMember) : undefined;
     const alarms = !active || active instanceof ToolError ? [] : active.alarms;
+    const { members } = await client.call('MemberList', {}, options);
     return {
       isCorrupt: alarms.some((one) => one.alarm === ALARM_TYPE.corrupt && one.memberId === memberId),
       endpoint: server.endpoint,
       clusterId,
+      memberId,
+      members: members.some(({ id }) => id === memberId) ? members : [],
       revision,
       alarms: errors.map((text) => text.trim()),
     };
@@ -102,27 +108,56 @@ export function failureOfMember(error: unknown): ToolError {
   throw error;
 }
 
-interface MemberChoice {
-  /** The healthy members of one cluster: the highest revision first, and a corrupt one last. */
+export interface MemberChoice {
+  /** The healthy members of one history: the highest revision first, and a corrupt one last. */
   members: HealthyMember[];
   /** One error for each member that was passed over. */
   errors: ToolError[];
+  /** One sentence for each healthy endpoint of another history. */
+  splits: string[];
 }
 
-/** Asks all given endpoints. If they are of several clusters, that of the first choice counts. */
+/** Asks all given endpoints. If they are of several histories, that of the first choice counts. */
 export async function chooseMembers(server: EndpointOptions, { signal }: Context): Promise<MemberChoice> {
-  const endpoints = [server.endpoint, ...(server.fallbacks ?? [])];
-  const answers = await Promise.all(
-    endpoints.map((endpoint) => probeMember({ ...server, endpoint }, signal).catch(failureOfMember)),
-  );
+  const probe = (endpoint: string): Promise<HealthyMember | ToolError> =>
+    probeMember({ ...server, endpoint }, signal).catch(failureOfMember);
+  const answers = await Promise.all([server.endpoint, ...(server.fallbacks ?? [])].map(probe));
   const errors = answers.filter((answer) => answer instanceof ToolError);
-  const healthy = answers
+  const [first, ...others] = answers
     .flatMap((answer) => (answer instanceof ToolError ? [] : answer))
     .sort((a, b) => Number(a.isCorrupt) - Number(b.isCorrupt) || b.revision - a.revision);
-  const members = healthy.filter(({ clusterId }) => clusterId === healthy[0]!.clusterId);
-  for (const { endpoint, clusterId } of healthy.filter((one) => !members.includes(one)))
-    errors.push(
-      new ToolError('backup.unhealthy', `${endpoint} is of another cluster, ${formatId(clusterId)}`),
-    );
-  return { members, errors };
+  if (!first) return { members: [], errors, splits: [] };
+  const choice: MemberChoice = { members: [first], errors, splits: [] };
+  // A write can fall between two answers, so a lower revision counts only in a later one.
+  const later = others.map(async (other) =>
+    other.revision < first.revision ? probe(other.endpoint) : other,
+  );
+  for (const other of await Promise.all(later)) {
+    const difference = other instanceof ToolError ? undefined : describeSplit(first, other);
+    if (other instanceof ToolError) errors.push(other);
+    else if (difference) choice.splits.push(`${first.endpoint} and ${other.endpoint} ${difference}`);
+    else choice.members.push(other);
+  }
+  return choice;
+}
+
+/** Returns what proves that two members have different histories. `later` has answered after `first`, if it is behind. */
+export function describeSplit(first: HealthyMember, later: HealthyMember): string | undefined {
+  if (first.clusterId !== later.clusterId)
+    return `are of the clusters ${formatId(first.clusterId)} and ${formatId(later.clusterId)}`;
+  const excludes = ({ members }: HealthyMember, other: HealthyMember): boolean =>
+    members.length > 0 && other.members.length > 0 && members.every(({ id }) => id !== other.memberId);
+  if (excludes(first, later) || excludes(later, first)) return 'do not both list the other as a member';
+  // Copies of one cluster have the same ids, but their members publish other names or URLs.
+  const [here, there] = [first, later].map(({ members }) => members.find(({ id }) => id === first.memberId));
+  if (
+    here &&
+    there &&
+    `${here.name} ${here.clientUrls.join()}` !== `${there.name} ${there.clientUrls.join()}`
+  )
+    return `have different members with the id ${formatId(first.memberId)}`;
+  // The alarm already says that a corrupt member differs.
+  if (later.revision < first.revision && !later.isCorrupt)
+    return `are at the revisions ${first.revision} and ${later.revision}`;
+  return undefined;
 }

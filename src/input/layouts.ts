@@ -1,6 +1,7 @@
 /** The names under which Kubernetes distributions keep their backups. docs/reference/inputs.md shows each layout. */
 import { basename, resolve } from 'node:path';
 import { MEMBER_DIRECTORY } from '../format/datadir.ts';
+import { parseBackupName } from './backup-name.ts';
 
 export interface BackupLayout {
   /** The programs that write this layout. */
@@ -88,7 +89,7 @@ const LAYOUTS: readonly BackupLayout[] = [
     folder: { matches: (name, names) => name === 'v1' || names.some((child) => GARDENER_NAME.test(child)) },
   },
   { writer: 'Talos', backup: /\d{4}-\d\d-\d\dT[^/]+\.snap(?:\.zst)?(?:\.age)?$/ },
-  { writer: 'etcdkit', backup: /-r\d+-k\d+-[0-9a-f]{8}\.(?:db|tar)(?:\.gz)?(?:\.age)?$/ },
+  { writer: 'etcdkit', backup: /-r\d+-k\d+-[0-9a-f]{8}(?:-incomplete)?\.(?:db|tar)(?:\.gz)?(?:\.age)?$/ },
 ];
 
 const CHECKSUM_NAME = /\.(?:md5|sha\d*)(?:sum)?$|\.(?:asc|sig)$|^(?:md5|sha\d+)sums$/i;
@@ -125,6 +126,9 @@ export const isBackupOfZip = (zip: string, path: string): boolean =>
  */
 export function timeInName(path: string, modifiedMs = 0): number {
   const [name = '', folder = ''] = path.split('/').toReversed();
+  // The source in a name of `backup` may look like a time.
+  const own = parseBackupName(name);
+  if (own) return own.timeMs;
   const seconds = SECONDS_IN_NAME.exec(name)?.[1];
   if (seconds !== undefined) return Number(seconds) * 1000;
   // The date of a folder without a time of day does not order the files in it.

@@ -26,7 +26,9 @@ export interface Branch {
   aliases?: readonly string[];
   /** Whether a prefix does not select it. */
   isExact?: boolean;
-  /** Words that can follow. A command has none. */
+  /** Whether it is a command although words can follow. */
+  isCommand?: boolean;
+  /** Words that can follow. */
   branches: readonly Branch[];
 }
 
@@ -106,7 +108,7 @@ export function selectCommand(
   return {
     path: last === undefined || last === help ? [] : last.name.split(' '),
     words: typed.slice(0, selected.length),
-    unknown: word === undefined || choices.length === 0 ? undefined : { word, choices },
+    unknown: word === undefined || choices.length === 0 || last?.isCommand ? undefined : { word, choices },
   };
 }
 

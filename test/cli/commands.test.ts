@@ -27,7 +27,8 @@ test('lists every command under its own name, with a short summary', () => {
     COMMAND_NAMES,
   );
   for (const { summary } of commands) assert.ok(summary.length <= 80, summary);
-  for (const noun of FIRST_WORDS) if (listCommandsUnder(noun).length > 0) assert.ok(NOUNS[noun], noun);
+  for (const noun of FIRST_WORDS.filter((word) => !COMMAND_NAMES.includes(word)))
+    if (listCommandsUnder(noun).length > 0) assert.ok(NOUNS[noun], noun);
 });
 
 test('every example is valid and fits on one line', async () => {
@@ -96,6 +97,7 @@ const WITHOUT_INPUT = [
   'member start',
   'member install',
   'backup',
+  'backup ls',
   'version',
   'completion',
   'runbook',

@@ -106,8 +106,8 @@ for (const release of RELEASES) {
     void test('each backup has its keys, and a name that agrees with them', async () => {
       for (const name of backups) {
         await assertGood(pathOf(`backups/${name}`), 'source');
-        const { timeMs, ...rest } = parseBackupName(name)!;
-        assert.deepEqual(rest, { clusterId: 0x871adb24a2d760efn, revision: 10, keyCount: 6 });
+        const { timeMs, clusterId, revision, keyCount } = parseBackupName(name)!;
+        assert.deepEqual([clusterId, revision, keyCount], [0x871adb24a2d760efn, 10, 6]);
         assert.ok(name.includes(new Date(timeMs).toISOString().replaceAll(/[-:]/g, '')));
       }
       const summary = await succeed('verify', pathOf('backups'), '--summary', ...IDENTITY);

@@ -76,7 +76,10 @@ export async function startBackupSource(
       },
       '/etcdserverpb.Cluster/MemberList': () =>
         memberListResponse.encode({
-          members: source.others.map((one) => ({ id: one.memberId, clientUrls: [one.endpoint] })),
+          members:
+            source.others.length === 0
+              ? [{ id: source.memberId }]
+              : source.others.map((one) => ({ id: one.memberId, clientUrls: [one.endpoint] })),
         }),
       '/etcdserverpb.KV/Range': () => rangeResponse.encode({ header: header() }),
     },

@@ -23,7 +23,15 @@ import { exceedsRatio } from '../../format/archive/archive.ts';
 import { formatId } from '../../format/ids.ts';
 import type { HostOptions } from '../../host/find.ts';
 import { Root } from '../../host/root.ts';
-import { type BackupName, describeFall, formatBackupName, parseBackupName } from '../../input/backup-name.ts';
+import {
+  type BackupMark,
+  type BackupName,
+  formatBackupName,
+  isUsable,
+  isValidSource,
+  parseBackupName,
+} from '../../input/backup-name.ts';
+import { describeFall } from '../../input/backup-series.ts';
 import type { Context } from '../../context.ts';
 import { childPath } from '../../input/folder-entry.ts';
 import { readFolder } from '../../input/folder.ts';
@@ -36,25 +44,32 @@ import {
   chooseMembers,
   failureOfMember,
   type HealthyMember,
+  type MemberChoice,
   withMember,
 } from '../../client/member-choice.ts';
-import { listMissingPaths, readIncludedFiles } from './included.ts';
+import { type Inclusion, listMissingPaths, readIncludedFiles } from './included.ts';
 import { type PackOptions, Packer } from './packing.ts';
-import { planRetention } from './retention.ts';
+import { parseListing, planRetention, type RetentionRules } from './retention.ts';
+import { deriveSource, warnOfNewSeries } from './source.ts';
 import type { ConnectionOptions } from '../../ui/connection-flags.ts';
 import { flagText } from '../../ui/flags.ts';
 import { readConnectionOrHost, readHostOptions } from '../../host/options.ts';
 import type { RunOptions } from '../../ui/options.ts';
 import { streamBackup } from '../../output/fetch.ts';
 import { hintSteps, step } from '../../base/text/step.ts';
+import { isDirectory } from '../../base/fs/directory.ts';
+import { andMore } from '../../base/text/humanize.ts';
 
 /** No job runs this long, so an older temporary file belongs to a killed job. */
 const LEFTOVER_AGE_MS = 24 * 3_600_000;
+const LEFT_OUT_SHOWN_MAX = 10;
+const VERBS =
+  /^(?:ls|list|get|show|describe|status|check|verify|create|save|run|restore|prune|forget|delete|rm|help)$/;
 
 /** The options of `backup`. Without `endpoints`, it uses the etcd of this host. */
-export interface BackupOptions extends RunOptions, ConnectionOptions, HostOptions {
-  /** Number of this cluster's backups to keep, including the new one. By default nothing is removed. */
-  keep?: number | undefined;
+export interface BackupOptions extends RunOptions, ConnectionOptions, HostOptions, RetentionRules {
+  /** Name of this job, which prunes only its own backups. Defaults to a hash of the endpoints. */
+  source?: string | undefined;
   /** Public keys of age, `age1…`. Each of their secret keys can decrypt the backup. */
   encryptTo?: readonly string[] | undefined;
   /** Files and folders to store with the backup, such as `/etc/kubernetes/pki`. It needs `encryptTo`. */
@@ -71,6 +86,8 @@ export interface BackupResult {
   endpoint: string;
   /** Id of the cluster. */
   clusterId: string;
+  /** The source in the name of the backup. */
+  source: string;
   /** Revision of the backup. */
   revision: number;
   /** Number of live keys. */
@@ -81,23 +98,25 @@ export interface BackupResult {
   kubernetes: KubeNeeds | null;
   /** Number of files that are stored with it. */
   includedCount: number;
+  /** The files to include that are not stored, each with its reason. */
+  leftOut: Array<{ path: string; reason: string }>;
   /** Paths on this kubeadm host that a new host would need, and that are not stored with it. */
   missingPaths: string[];
   /** Paths of the backups that were removed. */
   prunedPaths: string[];
-  /** Number of this cluster's good backups that remain, including the new one. */
+  /** Number of usable backups of this series that remain, including the new one. */
   keptCount: number;
   /** Members that were passed over, alarms, and the backups that are kept for earlier falls. */
   warnings: string[];
-  /** Code of an error after the backup was stored: `backup.regressed`, or one of pruning. Null if the job has passed. */
+  /** Code of an error after the backup was stored: `backup.regressed`, `backup.split`, `backup.included` or one of pruning. */
   failure: string | null;
   /** Duration of the job. */
   tookMs: number;
 }
 
-interface Fetched extends BackupName {
+interface Fetched extends Pick<BackupName, 'timeMs' | 'revision' | 'keyCount'> {
   file: ArrivingFile;
-  endpoint: string;
+  member: HealthyMember;
   /** The running compression, which the receiver must dispose of. */
   packing: Packer;
   /** The first finding of the check, if it is not a note. */
@@ -123,10 +142,10 @@ export async function backup(
         hint: 'pass the client URLs of the members, or set ETCDCTL_ENDPOINTS',
       },
     );
-  assertValid(options);
+  assertValid(folder, options);
   const { encryptTo = [], include = [] } = options;
   const root = new Root(readHostOptions(options, context.environment).root);
-  const included = readIncludedFiles(include, root);
+  const { files: included, leftOut } = readIncludedFiles(include, root);
   const began = performance.now();
   context.expectPhases?.(5);
   const isEncrypted = encryptTo.length > 0;
@@ -142,71 +161,122 @@ export async function backup(
   const scratch = new ScratchDirectory(folder);
   using _ = onDispose(() => scratch.remove());
   const warnings: string[] = [];
-  const fetched = await fetchFromAny(
-    server,
-    { directory: scratch.path, warnings, encryptTo, included },
-    context,
-  );
-  const { endpoint, clusterId, revision, keyCount, damage } = fetched;
+  const choice = await chooseMembers(server, context);
+  const form = { directory: scratch.path, warnings, encryptTo, included };
+  const fetched = await fetchFromAny(server, { ...choice, ...form }, context);
+  const { timeMs, revision, keyCount, damage } = fetched;
+  const { endpoint, clusterId } = fetched.member;
   await using packing = fetched.packing;
   const createCheck = await packing.finish();
   const { packed } = packing;
-  const isUnchecked = damage !== undefined && leavesUnchecked(damage);
-  const suffix = damage ? (isUnchecked ? '.unchecked' : '.damaged') : '';
+  const failures = listShortfalls(choice.splits, leftOut, endpoint);
+  const mark = chooseMark(damage, failures);
+  const source = options.source ?? deriveSource(server, fetched.member);
   const encrypted = included.size > 0 ? '.tar.gz.age' : '.db.gz.age';
-  const name = formatBackupName(fetched, isEncrypted ? encrypted : '.db.gz') + suffix;
-  const path = childPath(folder, name);
-  await destination.store(name, packed, createCheck(path));
+  const extension = isEncrypted ? encrypted : '.db.gz';
+  const named = { timeMs, clusterId, source, revision, keyCount, extension, mark } as const;
+  const added = { ...named, name: formatBackupName(named), sizeBytes: packed.size };
+  const path = childPath(folder, added.name);
+  await destination.store(added.name, packed, createCheck(path));
 
-  const { expired, falls, good } = planRetention(entries, name, options.keep);
+  const others = parseListing(entries);
+  const series = [
+    ...others.filter((other) => other.clusterId === clusterId && other.source === source),
+    added,
+  ];
+  series.sort((a, b) => a.timeMs - b.timeMs);
+  const { reasons, falls } = planRetention(series, options, timeMs);
+  const expired = series.filter((stored) => reasons.get(stored)!.length === 0).map(({ name }) => name);
   const pruning = await prune(destination, expired, context);
   if (!pruning.failure) await removeLeftovers(destination, clusterId, context);
   if (damage) {
     const message = `the backup of ${endpoint} fails its check: ${damage.message}; it is kept as ${path}`;
-    throw new (isUnchecked ? ToolError : CorruptError)(damage.code, message, {
+    throw new (mark === 'unchecked' ? ToolError : CorruptError)(damage.code, message, {
       hint: step('', sh`etcdkit verify ${argument(path)}`),
     });
   }
   if (exceedsRatio({ unpackedBytes: fetched.file.size, packedBytes: packed.size }))
     warnings.push('the backup exceeds the limit on the compression ratio: unpack it with gunzip to use it');
-  if (good.length === 1 && entries.some((entry) => isOfOtherCluster(entry.name, clusterId)))
-    warnings.push(
-      `the other backups in ${folder} are not of cluster ${formatId(clusterId)}: it may be new or wiped`,
-    );
-  if (good.at(-1)!.name !== name)
-    warnings.push(`${good.at(-1)!.name} has a later time than the new backup: check the clock`);
+  warnings.push(...warnOfNewSeries(added, others));
+  if (series.at(-1) !== added)
+    warnings.push(`${series.at(-1)!.name} has a later time than the new backup: check the clock`);
 
-  let { failure } = pruning;
   for (const fall of falls) {
     const paths = [fall.before, fall.after].map((side) => childPath(folder, side.name));
     const message = `${describeFall(fall)}, so ${paths.join(' and ')} are kept until you delete them`;
-    if (fall.after.name === name)
-      failure = new CorruptError('backup.regressed', message, {
-        hint: 'if the cluster has lost data, restore the first of the two',
-      });
+    const hint = 'if the cluster has lost data, restore the first of the two';
+    if (fall.after === added) failures.unshift(new CorruptError('backup.regressed', message, { hint }));
     else warnings.push(message);
   }
-  if (pruning.failure && pruning.failure !== failure) warnings.push(pruning.failure.message);
+  const [failure, ...further] = [...failures, ...(pruning.failure ? [pruning.failure] : [])];
+  warnings.push(...further.map(({ message }) => message));
   if (failure) options.onFailure?.(failure);
+  const removed = new Set(pruning.removed);
   return {
     output: path,
     endpoint,
     clusterId: formatId(clusterId),
+    source,
     revision,
     keyCount,
     sizeBytes: packed.size,
     kubernetes: fetched.kubernetes ?? null,
     includedCount: included.size,
+    leftOut,
     missingPaths: listMissingPaths(root, fetched.kubernetes, included),
-    prunedPaths: pruning.removed.map((removed) => childPath(folder, removed)),
-    keptCount: good.filter((stored) => !pruning.removed.includes(stored.name)).length,
+    prunedPaths: pruning.removed.map((name) => childPath(folder, name)),
+    keptCount: series.filter((stored) => isUsable(stored) && !removed.has(stored.name)).length,
     warnings,
     failure: failure?.code ?? null,
     tookMs: Math.round(performance.now() - began),
   };
 }
 
-function assertValid({ encryptTo = [], include = [], keep = 1 }: BackupOptions): void {
+/** Returns the errors of a run that stores a good database, but not all that was asked for. */
+function listShortfalls(
+  splits: readonly string[],
+  leftOut: Inclusion['leftOut'],
+  endpoint: string,
+): ToolError[] {
+  const errors: ToolError[] = [];
+  if (splits.length > 0)
+    errors.push(
+      new CorruptError('backup.split', `${splits.join('; ')}, so only the history of ${endpoint} is stored`, {
+        hint: 'back up each other endpoint by itself; if they should be one cluster, run etcdkit doctor on their hosts',
+      }),
+    );
+  if (leftOut.length > 0) {
+    const shown = leftOut.slice(0, LEFT_OUT_SHOWN_MAX).map(({ path, reason }) => `${path} (${reason})`);
+    const more = andMore(leftOut.length - shown.length, 'path');
+    errors.push(
+      new ToolError('backup.included', `the backup is stored, but without ${shown.join(', ')}${more}`, {
+        hint: `repair or remove what is left out, or pass other paths to ${flagText('include')}`,
+      }),
+    );
+  }
+  return errors;
+}
+
+function chooseMark(damage: Finding | undefined, shortfalls: readonly ToolError[]): BackupMark {
+  if (damage) return leavesUnchecked(damage) ? 'unchecked' : 'damaged';
+  return shortfalls.length > 0 ? 'incomplete' : 'good';
+}
+
+function assertValid(folder: string, { encryptTo = [], include = [], source }: BackupOptions): void {
+  // A guess at a subcommand must not write all secrets to a new folder.
+  if (VERBS.test(folder) && !isDirectory(folder))
+    throw new UsageError(
+      'usage',
+      `${folder} is not a command of backup; a new folder of that name is ./${folder}`,
+      {
+        hint: step('to list backups', sh`etcdkit backup ls DESTINATION`),
+      },
+    );
+  if (source !== undefined && !isValidSource(source))
+    throw new UsageError(
+      'usage',
+      `${flagText('source')} needs 1 to 63 letters, digits, dots, dashes or underscores`,
+    );
   // An unset variable in the shell must not turn the encryption off.
   if (encryptTo.includes('')) throw new UsageError('usage', `${flagText('encrypt-to')} is empty`);
   if (include.length > 0 && encryptTo.length === 0)
@@ -215,20 +285,20 @@ function assertValid({ encryptTo = [], include = [], keep = 1 }: BackupOptions):
       `${flagText('include')} needs ${flagText('encrypt-to')}, because such files are the master keys of the cluster`,
       { hint: 'create a key with age-keygen, and keep its secret part away from this host' },
     );
-  if (!(Number.isInteger(keep) && keep >= 1))
-    throw new UsageError('usage', 'the number of backups to keep must be at least 1');
 }
-
-const isOfOtherCluster = (name: string, clusterId: bigint): boolean =>
-  (parseBackupName(name)?.clusterId ?? clusterId) !== clusterId;
 
 /** Tries the healthy members in order. Returns a damaged backup only if none has a good one. */
 async function fetchFromAny(
   options: EndpointOptions,
-  { directory, warnings, ...form }: PackOptions & { directory: string; warnings: string[] },
+  {
+    members,
+    errors,
+    directory,
+    warnings,
+    ...form
+  }: PackOptions & MemberChoice & { directory: string; warnings: string[] },
   context: Context,
 ): Promise<Fetched> {
-  const { members, errors } = await chooseMembers(options, context);
   let damaged: Fetched | undefined;
   for (const [index, member] of members.entries()) {
     const { endpoint, alarms } = member;
@@ -260,7 +330,6 @@ async function fetchFrom(
   context: Context,
 ): Promise<Fetched> {
   const { disk, signal, progress } = context;
-  const { endpoint, clusterId } = member;
   const file = new ArrivingFile(path);
   let timeMs = 0;
   let packing: Packer | undefined;
@@ -276,7 +345,7 @@ async function fetchFrom(
     ).catch(explainFullScratch);
     file.end();
     const facts = await verifyFetched(path, member, context);
-    return { ...facts, file, packing: packing!, endpoint, timeMs, clusterId };
+    return { ...facts, file, packing: packing!, member, timeMs };
   } catch (error) {
     await packing?.[Symbol.asyncDispose]();
     throw error;

@@ -10,9 +10,11 @@ import { formatOrMetrics, METRICS_FLAGS, metricsText } from '../../ui/print/metr
 import { CONNECTION_FLAGS } from '../../ui/shared-flags.ts';
 import type { BackupOptions, BackupResult } from './backup.ts';
 import { backupGauges, backupText } from './print.ts';
+import { RETENTION_FLAGS } from './retention-flags.ts';
 
 const FLAGS = {
-  keep: { kind: 'integer', min: 1, text: 'Keep this many backups of the cluster (default: all)' },
+  ...RETENTION_FLAGS,
+  source: { kind: 'text', text: 'Name of this job in its file names (default: a hash of the endpoints)' },
   'encrypt-to': {
     kind: 'list',
     keepsEmpty: true,
@@ -39,7 +41,9 @@ export const backupCommand = defineOperation({
   detail: [
     'Without --endpoints, it uses the etcd of this host.',
     'Takes a backup from the healthy endpoint with the highest revision, verifies and compresses it in TMPDIR, stores it atomically under a dated name, and reads it back.',
-    'Only then does --keep remove older backups: only files that this command has named, and only those of this cluster.',
+    'Only then does it prune. A backup stays if any --keep flag keeps it; without one, all stay. A run prunes only its own series: the files that it has named with this cluster id and this source.',
+    'If an included file cannot be read, or the endpoints have different histories, the backup is stored with -incomplete in its name, the run fails, and no unmarked backup is removed.',
+    'To list the backups, run etcdkit backup ls. A folder that is named ls is ./ls.',
     'If the revision has fallen, or the key count by more than half, that run exits with 3, and the backups on both sides stay until you delete them. Two jobs at once are safe.',
     'With --include, the result is a bundle, which needs --encrypt-to. Every command reads it as a backup, and restore --all-members unpacks the files below its output.',
   ],
@@ -47,6 +51,7 @@ export const backupCommand = defineOperation({
   flags: FLAGS,
   examples: [
     ['backup /var/backups/etcd --keep 14', 'keep the last 14 backups of the etcd of this host'],
+    ['backup /var/backups/etcd --keep-daily 14 --keep-monthly 12', 'keep backups by age'],
     ['backup /var/backups/etcd --endpoints 10.0.0.1:2379,10.0.0.2:2379', 'use a healthy member'],
     ['backup s3://backups/etcd/ --keep 14 --encrypt-to "$PUBLIC_KEY"', 'encrypt, and store in a bucket'],
     ['backup /var/backups/etcd --include /etc/kubernetes/pki --encrypt-to "$PUBLIC_KEY"', 'keep the CAs too'],

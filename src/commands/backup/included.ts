@@ -1,8 +1,8 @@
 /** The files that `backup` stores with the database, and those that a kubeadm host should add. */
-import { readFileSync, type Stats, statSync } from 'node:fs';
+import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { join, relative, resolve } from 'node:path';
-import { isFile, isWithin, listNames } from '../../base/fs/directory.ts';
-import { ioError } from '../../base/fs/io-error.ts';
+import { getSystemErrorMap } from 'node:util';
+import { isFile, isWithin } from '../../base/fs/directory.ts';
 import { humanizeBytes } from '../../base/text/humanize.ts';
 import type { KubeNeeds } from '../../check/kube-needs.ts';
 import { ToolError, UsageError } from '../../errors.ts';
@@ -12,37 +12,77 @@ import type { Root } from '../../host/root.ts';
 import { INCLUDED_BYTES_MAX, type IncludedFiles } from '../../input/included-files.ts';
 
 const FILES_MAX = 2000;
+/** Ends the walk of a folder such as `/`. */
+const ENTRIES_MAX = 10 * FILES_MAX;
+const OVER_LIMIT = `the limit is ${FILES_MAX} files and ${humanizeBytes(INCLUDED_BYTES_MAX)}`;
 
-/** Reads files and folders, and follows their links. Each is named by its path on the host. Throws `usage` and `io.` errors. */
-export function readIncludedFiles(paths: readonly string[], root: Root): IncludedFiles {
+export interface Inclusion {
+  files: IncludedFiles;
+  /** The paths that are not among them, each with its reason. */
+  leftOut: Array<{ path: string; reason: string }>;
+}
+
+/** Reads files and folders, and follows their links. Each is named by its path on the host. Throws `usage` for an empty path. */
+export function readIncludedFiles(paths: readonly string[], root: Root): Inclusion {
+  // An unset variable must not select the working directory.
+  if (paths.includes('')) throw new UsageError('usage', 'the path to include is empty');
+  const leftOut: Inclusion['leftOut'] = [];
+  const sizes = new Map(paths.flatMap((path) => [...findFiles(resolve(path), leftOut)]));
   const files = new Map<string, Uint8Array>();
   const names = new EntryNames();
-  let sizeBytes = 0;
-  const add = (path: string): void => {
+  let totalBytes = 0;
+  // Keys and certificates are small, so they come first and a large file cannot displace them.
+  for (const [path, sizeBytes] of [...sizes].sort((a, b) => a[1] - b[1])) {
     const name = nameInBundle(path, root);
-    const stat = attempt('stat', path, () => statSync(path));
-    if (files.has(name)) return;
-    sizeBytes += stat.isFile() ? stat.size : 0;
-    const problem =
-      problemOfName(name) ??
-      findObstacle(stat, { sizeBytes, fileCount: files.size }) ??
-      (stat.isFile() ? names.add({ entryName: name, partName: name }) : undefined);
-    if (problem) throw new UsageError('usage', `cannot include ${path}: ${problem}`);
-    if (stat.isFile())
-      files.set(
-        name,
-        attempt('open', path, () => readFileSync(path)),
-      );
-    else for (const child of listNames(path).sort()) add(join(path, child));
-  };
-  for (const path of paths) {
-    // An unset variable must not select the working directory, nor an empty mount point drop the keys.
-    if (path === '') throw new UsageError('usage', 'the path to include is empty');
-    add(resolve(path));
-    if (!isIncluded(resolve(path), files, root))
-      throw new UsageError('usage', `cannot include ${path}: it has no files`);
+    const isTooMuch = totalBytes + sizeBytes > INCLUDED_BYTES_MAX || files.size >= FILES_MAX;
+    const reason = isTooMuch
+      ? OVER_LIMIT
+      : (problemOfName(name) ?? names.add({ entryName: name, partName: name }));
+    if (reason) leftOut.push({ path, reason });
+    else
+      noteFailure(path, leftOut, () => {
+        files.set(name, readFileSync(path));
+        totalBytes += sizeBytes;
+      });
   }
-  return files;
+  return { files: new Map([...files].sort(([a], [b]) => (a < b ? -1 : 1))), leftOut };
+}
+
+/** Returns the size of each file at or below `start`. */
+function findFiles(start: string, leftOut: Inclusion['leftOut']): Map<string, number> {
+  const sizes = new Map<string, number>();
+  const countBefore = leftOut.length;
+  const queue = [{ path: start, parents: [] as string[] }];
+  for (const { path, parents } of queue)
+    noteFailure(path, leftOut, () => {
+      const stat = statSync(path);
+      const identity = `${stat.dev} ${stat.ino}`;
+      if (stat.isFile()) sizes.set(path, stat.size);
+      else if (!stat.isDirectory()) leftOut.push({ path, reason: 'it is neither a file nor a folder' });
+      // A link to a folder above it adds no file.
+      else if (!parents.includes(identity)) {
+        const children = readdirSync(path).sort();
+        if (queue.length + children.length > ENTRIES_MAX) leftOut.push({ path, reason: OVER_LIMIT });
+        else
+          queue.push(
+            ...children.map((name) => ({ path: join(path, name), parents: [...parents, identity] })),
+          );
+      }
+    });
+  // An empty mount point must not drop the keys in silence.
+  if (sizes.size === 0 && leftOut.length === countBefore)
+    leftOut.push({ path: start, reason: 'it has no files' });
+  return sizes;
+}
+
+function noteFailure(path: string, leftOut: Inclusion['leftOut'], run: () => void): void {
+  try {
+    run();
+  } catch (error) {
+    const { errno } = error as NodeJS.ErrnoException;
+    if (errno === undefined) throw error;
+    leftOut.push({ path, reason: getSystemErrorMap().get(errno)?.[1] ?? `error ${errno}` });
+  }
 }
 
 const nameInBundle = (path: string, root: Root): string =>
@@ -51,20 +91,6 @@ const nameInBundle = (path: string, root: Root): string =>
 function isIncluded(path: string, files: IncludedFiles, root: Root): boolean {
   const start = join(nameInBundle(path, root), '/');
   return [...files.keys()].some((name) => `${name}/`.startsWith(start));
-}
-
-function findObstacle(stat: Stats, total: { sizeBytes: number; fileCount: number }): string | undefined {
-  if (!stat.isFile() && !stat.isDirectory()) return 'it is neither a file nor a folder';
-  const isTooMuch = total.sizeBytes > INCLUDED_BYTES_MAX || total.fileCount >= FILES_MAX;
-  return isTooMuch ? `the limit is ${FILES_MAX} files and ${humanizeBytes(INCLUDED_BYTES_MAX)}` : undefined;
-}
-
-function attempt<T>(operation: 'stat' | 'open', path: string, run: () => T): T {
-  try {
-    return run();
-  } catch (error) {
-    throw ioError(error, { operation, path });
-  }
 }
 
 /** Returns the paths on this kubeadm host without which the backup of its cluster cannot be used on another host. */

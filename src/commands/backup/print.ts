@@ -18,7 +18,7 @@ export function backupText(result: BackupResult): string {
     result.includedCount > 0 ? labeledLine('included', plural(result.includedCount, 'file')) : '',
     keys.length > 0 ? labeledLine('needs', describeKeys(keys)) : '',
     ...prunedPaths.map((path) => labeledLine('removed', path)),
-    labeledLine('kept', `${plural(keptCount, 'backup')} of this cluster`),
+    labeledLine('kept', `${plural(keptCount, 'backup')} from source ${result.source}`),
     labeledLine('took', `${(tookMs / 1000).toFixed(1)}s`),
     missingPathsLines(result),
   ].join('');
@@ -44,7 +44,7 @@ export function backupGauges(result: BackupResult | undefined): Gauge[] {
     ['etcdkit_backup_job_size_bytes', 'Size of the stored backup.', result?.sizeBytes],
     ['etcdkit_backup_job_revision', 'Revision of the stored backup.', result?.revision],
     ['etcdkit_backup_job_regressed', 'Whether the revision or the key count fell.', hasRegressed],
-    ['etcdkit_backup_job_kept', 'Number of backups of the cluster that remain.', result?.keptCount],
+    ['etcdkit_backup_job_kept', 'Number of backups of the series that remain.', result?.keptCount],
     ['etcdkit_backup_job_pruned', 'Number of backups that the job removed.', result?.prunedPaths.length],
   ];
 }

@@ -6,7 +6,6 @@ import { ToolError } from '../../../src/errors.ts';
 import { type Context, plainContext } from '../../../src/context.ts';
 import { isNamedAsBackup } from '../../../src/input/layouts.ts';
 import { backup, type BackupOptions, type BackupResult } from '../../../src/commands/backup/backup.ts';
-import { doubtAboutNewest, formatBackupName } from '../../../src/input/backup-name.ts';
 import { verifySnapshot } from '../../../src/check/verify-input.ts';
 import { plantMember } from '../../check/directories.ts';
 import { type BackupSource, startBackupSource } from '../../support/backup-source.ts';
@@ -15,6 +14,9 @@ import { IDENTITY, RECIPIENT, verifyAll, writeFiles } from '../../support/layout
 import { S3Stub, sendError } from '../../support/s3-stub.ts';
 import { scratch } from '../../support/scratch.ts';
 import { HANG_MS } from '../../support/tier.ts';
+import { backupName } from '../../support/backup-names.ts';
+import { doubtAboutNewest } from '../../../src/input/backup-series.ts';
+import { runCommand } from '../../support/command.ts';
 
 function run(
   { endpoint }: BackupSource,
@@ -31,11 +33,19 @@ function run(
 }
 
 const nameOf = (clusterId: bigint, timeMs = 0): string =>
-  formatBackupName({ clusterId, timeMs, revision: 2, keyCount: 1 }, '.db.gz');
+  backupName({ clusterId, timeMs, revision: 2, keyCount: 1 });
 
-test('keeps the newest backups of the cluster, and every file that it did not name', async (t) => {
+test('keeps the newest backups of its series, and every other file', async (t) => {
   const source = await startBackupSource(t);
-  const others = ['etcd-1.db.gz', nameOf(8n), `${nameOf(7n)}.keep`, `copy-${nameOf(7n)}`];
+  const ofEarlierRelease = nameOf(7n).replace('-job', '');
+  const others = [
+    'etcd-1.db.gz',
+    nameOf(7n),
+    ofEarlierRelease,
+    nameOf(8n),
+    `${nameOf(7n)}.keep`,
+    `copy-${nameOf(7n)}`,
+  ];
   const folder = writeFiles(scratch(t), Object.fromEntries(others.map((name) => [name, Buffer.alloc(1)])));
   const names: string[] = [];
   for (source.revision = 8; source.revision <= 10; source.revision++)
@@ -44,6 +54,25 @@ test('keeps the newest backups of the cluster, and every file that it did not na
   assert.ok(isNamedAsBackup(names[2]!));
   assert.equal(statSync(join(folder, names[2]!)).mode & 0o777, 0o600);
 });
+
+for (const [flag, keptDays] of [
+  ['--keep-daily', ['20200305', '20200310']],
+  ['--keep-weekly', ['20200303', '20200310']],
+  ['--keep-monthly', ['20200201', '20200303']],
+] as const)
+  test(`${flag} keeps the first backup of each period`, async (t) => {
+    const days = ['2020-01-15', '2020-02-01', '2020-03-03', '2020-03-05', '2020-03-10'];
+    const files = days.map((day) => [nameOf(7n, Date.parse(day)), Buffer.alloc(600)]);
+    const folder = writeFiles(scratch(t), Object.fromEntries(files));
+    const { endpoint } = await startBackupSource(t);
+    await runCommand(['backup', folder, '--endpoints', endpoint, '--source', 'job', flag, '3']);
+    assert.deepEqual(
+      readdirSync(folder)
+        .slice(0, -1)
+        .map((name) => name.slice(5, 13)),
+      keptDays,
+    );
+  });
 
 test('encrypts, and reads the result back without the secret key', async (t) => {
   const { output: path } = await run(await startBackupSource(t), join(scratch(t), 'a', 'b'), {
@@ -86,26 +115,26 @@ test('keeps the last full backup for 3N runs after a wipe, while the cluster gro
 
 test('warns of a stored backup with a later time', async (t) => {
   const folder = writeFiles(scratch(t), { [nameOf(7n, Date.UTC(2999, 0))]: Buffer.alloc(600) });
-  const { warnings, failure, keptCount } = await run(await startBackupSource(t), folder);
+  const { warnings, failure, keptCount } = await run(await startBackupSource(t), folder, { source: 'job' });
   assert.deepEqual([failure, keptCount], [null, 2]);
   assert.match(warnings.join(), /check the clock/);
 });
 
 test('doubts the newest backup only if an older one is of another history', () => {
-  const path = formatBackupName({ clusterId: 7n, timeMs: 9000, revision: 1, keyCount: 1 }, '.db.gz');
+  const path = backupName({ clusterId: 7n, timeMs: 9000, revision: 1, keyCount: 1 });
   assert.match(doubtAboutNewest(path, [{ path: nameOf(7n) }, { path }])!, /^the revision fell/);
   assert.equal(doubtAboutNewest(path, [{ path: nameOf(8n, 9001) }, { path }]), undefined);
 });
 
 test('doubts the newest backup after a wipe, although the cluster has grown since', () => {
   const paths = [41, 4, 54].map((revision, at) => ({
-    path: formatBackupName({ clusterId: 7n, timeMs: at * 9000, revision, keyCount: 1 }, '.db.gz'),
+    path: backupName({ clusterId: 7n, timeMs: at * 9000, revision, keyCount: 1 }),
   }));
   assert.match(doubtAboutNewest(paths[2]!.path, paths)!, /-r41-.* may have more data/);
 });
 
 test('doubts the newest backup if its cluster has replaced one with a higher revision', () => {
-  const path = formatBackupName({ clusterId: 7n, timeMs: 9000, revision: 1, keyCount: 1 }, '.db.gz');
+  const path = backupName({ clusterId: 7n, timeMs: 9000, revision: 1, keyCount: 1 });
   const paths = [nameOf(8n), path].map((one) => ({ path: one }));
   assert.match(doubtAboutNewest(path, paths)!, /^the cluster id changed/);
   assert.equal(doubtAboutNewest(path, [...paths, { path: nameOf(8n, 9001) }]), undefined);
@@ -159,16 +188,38 @@ test('takes the given endpoint with the highest revision, asks no other, and ask
   assert.deepEqual([beforeHashing.mock.callCount(), onAnswer.mock.callCount()], [0, 0]);
 });
 
-test('passes over a member that has started a cluster of its own, and warns if it is the only one', async (t) => {
-  const [wiped, old] = [
-    await startBackupSource(t, { clusterId: 8n, revision: 3 }),
-    await startBackupSource(t),
-  ];
+for (const [title, over] of Object.entries({
+  'another cluster': { clusterId: 8n, revision: 3 },
+  'a member that knows only itself': { memberId: 9n },
+  'a copy with a lower revision': { revision: 3 },
+}))
+  test(`stores the backup, marks it and removes none if one endpoint is ${title}`, async (t) => {
+    const [first, other] = [await startBackupSource(t), await startBackupSource(t, over)];
+    const folder = scratch(t);
+    const good = await run(first, folder, { source: 'job' });
+    const split = await run(first, folder, { source: 'job', fallbacks: [other.endpoint] });
+    assert.deepEqual([split.failure, split.endpoint], ['backup.split', first.endpoint]);
+    assert.match(split.output, /-incomplete\.db\.gz$/);
+    assert.ok(isNamedAsBackup(split.output));
+    assert.deepEqual(readdirSync(folder), [basename(good.output), basename(split.output)]);
+  });
+
+test('takes a member for current if it has caught up at the second question', async (t) => {
+  const [first, other] = [await startBackupSource(t), await startBackupSource(t)];
+  let answerCount = 0;
+  Object.defineProperty(other, 'revision', { get: () => first.revision - Number(++answerCount <= 2) });
+  assert.equal((await run(first, scratch(t), { fallbacks: [other.endpoint] })).failure, null);
+});
+
+test('warns of a new cluster id, of a lower revision than another source has, and of ever new sources', async (t) => {
+  const [old, wiped] = [await startBackupSource(t), await startBackupSource(t, { clusterId: 8n })];
   const folder = scratch(t);
-  assert.equal(
-    (await run(wiped, folder, { fallbacks: [old.endpoint] })).clusterId,
-    old.clusterId.toString(16),
-  );
+  const warningsOf = async (source: string) => (await run(old, folder, { source })).warnings.join();
+  assert.deepEqual([await warningsOf('pod-1'), await warningsOf('pod-2')], ['', '']);
+  assert.match(await warningsOf('pod-3'), /3 sources of this cluster .* --source NAME$/);
+  assert.equal(await warningsOf('pod-3'), '');
+  old.revision = 3;
+  assert.match(await warningsOf('other'), /-pod-3-.* has a higher revision/);
   assert.match((await run(wiped, folder)).warnings.join(), /it may be new or wiped/);
 });
 

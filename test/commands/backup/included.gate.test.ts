@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
 import { mkdirSync, readdirSync, readFileSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { gzipSync } from 'node:zlib';
 import { listMissingPaths } from '../../../src/commands/backup/included.ts';
@@ -73,15 +73,36 @@ test('stores files in a bundle that reads as a backup, and that only restore unp
   assert.deepEqual(readdirSync(join(directory, 'one')), ['member']);
 });
 
-test('stores nothing without encryption, or if a path is missing, empty or endless', async (t) => {
+test('stores nothing without encryption, or with an empty path', async (t) => {
   const { directory, backUp } = await setUp(t);
-  mkdirSync(join(directory, 'unmounted'));
-  mkdirSync(join(directory, 'loop'));
-  symlinkSync('.', join(directory, 'loop/self'));
   assert.match((await backUp('--include', 'pki')).stderr, /--include needs --encrypt-to/);
-  for (const path of ['absent', '', 'unmounted', 'loop', '/dev/zero'])
-    assert.notEqual((await backUp('--include', path, '--encrypt-to', RECIPIENT)).exitCode, 0, path);
+  assert.equal((await backUp('--include', '', '--encrypt-to', RECIPIENT)).exitCode, 2);
   assert.ok(!readdirSync(directory).includes('backups'));
+});
+
+test('stores the database and the other files, and names each path that it cannot include', async (t) => {
+  const { directory, run, backUp } = await setUp(t);
+  const flags = ['--include', 'pki', '--encrypt-to', RECIPIENT, '--keep', '1', '--json'];
+  const complete = JSON.parse((await backUp(...flags)).stdout).output;
+  mkdirSync(join(directory, 'unmounted'));
+  symlinkSync('.', join(directory, 'pki/self'));
+  symlinkSync('removed.crt', join(directory, 'pki/old.crt'));
+  writeFileSync(join(directory, 'pki/a-large'), Buffer.alloc((16 << 20) - 5));
+  const more = ['absent', 'unmounted', '/dev/zero'].flatMap((path) => ['--include', path]);
+  const { exitCode, stdout, stderr } = await backUp(...flags, ...more);
+  const { output, leftOut, includedCount } = JSON.parse(stdout);
+  assert.deepEqual(
+    leftOut.map(({ path }: { path: string }) => basename(path)),
+    ['old.crt', 'absent', 'unmounted', 'zero', 'a-large'],
+  );
+  assert.deepEqual([exitCode, includedCount], [1, 5]);
+  assert.match(stderr.replaceAll(/\s+/g, ' '), /old\.crt \(no such file or directory\)/);
+  assert.match(output, /-incomplete\.tar\.gz\.age$/);
+  assert.equal((await run('verify', output, ...KEY_FLAGS)).exitCode, 0);
+
+  for (let count = 0; count < 2; count++) assert.equal((await backUp('--keep', '1')).exitCode, 0);
+  const names = readdirSync(join(directory, 'backups'));
+  assert.deepEqual([names.length, names[0]], [3, basename(complete)]);
 });
 
 const KEY_NAME = 'included-files/ca.key';

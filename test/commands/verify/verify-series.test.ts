@@ -7,10 +7,10 @@ import { plainContext } from '../../../src/context.ts';
 import type { BackupSummary } from '../../../src/commands/verify/backup-summary.ts';
 import { verifySeries } from '../../../src/commands/verify/verify-series.ts';
 import { verifySnapshot } from '../../../src/check/verify-input.ts';
-import { formatBackupName } from '../../../src/input/backup-name.ts';
 import { changeValue, HOUR_MS, writeBackup } from '../../support/backup-series.ts';
 import { needsLinux } from '../../support/needs.ts';
 import { scratch } from '../../support/scratch.ts';
+import { backupName } from '../../support/backup-names.ts';
 
 type Row = readonly [name: string, revision: number, ageHours: number, damage?: typeof changeValue];
 
@@ -137,7 +137,7 @@ test('compares revisions with the previous round, not with the other hosts of th
 
 test('warns if a backup that `newest` leaves out has a higher revision', async (t) => {
   const row = (revision: number, timeMs: number): Row => [
-    formatBackupName({ clusterId: 1n, revision, keyCount: 1, timeMs }, '.db.gz'),
+    backupName({ clusterId: 1n, revision, keyCount: 1, timeMs }),
     revision,
     1,
   ];

@@ -3,9 +3,9 @@ import { mkdirSync, utimesSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { doctor } from '../../../../src/index.ts';
-import { formatBackupName } from '../../../../src/input/backup-name.ts';
 import { skipReason } from '../../../oracle/cache.ts';
 import { Site } from '../../../oracle/host-site.ts';
+import { backupName } from '../../../support/backup-names.ts';
 
 test(
   'warns if the newest backup of this cluster is ahead, and stays healthy',
@@ -19,7 +19,7 @@ test(
     let timeMs = Date.UTC(2026, 0);
     async function isWarnedAfter(clusterId: string, revision: number): Promise<boolean> {
       const name = { timeMs: timeMs++, clusterId: BigInt(`0x${clusterId}`), revision, keyCount: 5 };
-      const path = join(folder, formatBackupName(name, '.db.gz'));
+      const path = join(folder, backupName(name));
       writeFileSync(path, '');
       utimesSync(path, timeMs / 1000, timeMs / 1000);
       const { verdict, risks } = await examine();

@@ -1,0 +1,81 @@
+/** The `backup ls` command. */
+import { ToolError } from '../../errors.ts';
+import { operandDirectory } from '../../input/operand.ts';
+import type { CommandCall } from '../../ui/command.ts';
+import { type Flags, flagText } from '../../ui/flags.ts';
+import { type CommandSteps, defineOperation } from '../../ui/operation.ts';
+import { writeNotice, writeReport } from '../../ui/output.ts';
+import { formatOrMetrics, METRICS_FLAGS, metricsText } from '../../ui/print/metrics.ts';
+import type { BackupLsOptions, BackupLsResult } from './list.ts';
+import { listEntries, listGauges, listText } from './print-list.ts';
+import { RETENTION_FLAGS } from './retention-flags.ts';
+
+const FLAGS = {
+  ...RETENTION_FLAGS,
+  source: { kind: 'text', text: 'List only the backups of this source' },
+  'max-age': { kind: 'duration', text: 'Fail if the newest backup is older than this, such as 26h or 2d' },
+  'write-out': { ...METRICS_FLAGS['write-out'], isCommandOnly: true },
+  output: { ...METRICS_FLAGS.output, isCommandOnly: true },
+} as const satisfies Flags;
+
+export const backupLsCommand = defineOperation({
+  name: 'backup ls',
+  summary: 'List the backups in a directory or a bucket, without a key or a download',
+  detail: [
+    'Shows each series, which is one cluster id and one source, with the time, revision, key count and size of its backups. It reads only the names; verify reads the content.',
+    'With a --keep flag, it shows why each backup stays, or that the rules would prune it. It removes nothing. The next run of backup also counts its own backup.',
+    'With --max-age, it exits with 1 if the newest usable backup of all series is older, and warns of each other series that is.',
+  ],
+  operands: { usage: '<destination>', min: 1, max: 1, isNotInput: true, upstream: 'own' },
+  flags: FLAGS,
+  examples: [
+    ['backup ls /var/backups/etcd', 'list the backups'],
+    ['backup ls /var/backups/etcd --keep-daily 14', 'show what this rule would prune'],
+    ['backup ls s3://backups/etcd --max-age 26h -w prometheus -o etcdkit-ls.prom', 'write metrics'],
+  ],
+  load: async () => (await import('./list.ts')).backupLs,
+  text: (result, { given }) =>
+    listText(
+      result,
+      Object.keys(RETENTION_FLAGS).some((name) => given.has(name)),
+    ),
+  entries: listEntries,
+  run,
+});
+
+/** Lists the backups that `backup` has stored in a directory or at an `s3://` prefix. An old one is no error, so check `tooOld`. */
+export const backupLs = backupLsCommand.call;
+
+async function run(
+  call: CommandCall<typeof FLAGS>,
+  { perform, print }: CommandSteps<BackupLsOptions, BackupLsResult>,
+): Promise<void> {
+  const { output } = call.flags;
+  const format = formatOrMetrics(call);
+  const file = output === undefined ? undefined : await import('../../output/metrics-file.ts');
+  file?.assertMetricsPath(output!, []);
+  const context = await call.context();
+  const writeMetrics = async (result: BackupLsResult | undefined): Promise<void> => {
+    const text = await metricsText(
+      listGauges(result, call.flags['max-age']),
+      operandDirectory(call.operands[0]!),
+    );
+    if (file) file.writeMetricsFile(output!, text, context);
+    else if (format === 'prometheus') writeReport(text);
+  };
+  const result = await perform().catch(async (error: unknown) => {
+    await writeMetrics(undefined);
+    throw error;
+  });
+  if (format !== 'prometheus') print(result);
+  for (const warning of result.warnings) writeNotice(`Warning: ${warning}`);
+  await writeMetrics(result);
+  if (!result.tooOld) return;
+  const { destination, newest } = result;
+  const message = newest
+    ? `the newest backup in ${destination} was taken at ${newest.takenAt}, earlier than ${flagText('max-age')} allows`
+    : `${destination} has no usable backup`;
+  throw new ToolError('backup.too-old', message, {
+    hint: 'read the log of the job that runs etcdkit backup',
+  });
+}

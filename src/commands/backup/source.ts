@@ -1,0 +1,54 @@
+/** The source in the name of a backup, which keeps the series of two jobs apart, and the signs of a wrong one. */
+import { createHash } from 'node:crypto';
+import { hostname } from 'node:os';
+import type { HealthyMember } from '../../client/member-choice.ts';
+import type { EndpointOptions } from '../../client/with-client.ts';
+import { formatId } from '../../format/ids.ts';
+import { isLoopbackUrl } from '../../format/urls.ts';
+import { isUsable } from '../../input/backup-name.ts';
+import { groupBySeries } from '../../input/backup-series.ts';
+import { flagText } from '../../ui/flags.ts';
+import { parseEndpoint } from '../../client/endpoint.ts';
+import type { StoredBackup } from './retention.ts';
+
+const HASH_DIGITS = 8;
+/** Number of sources with a single backup from which a job is taken to change its source. */
+const SINGLE_SOURCES_MIN = 3;
+
+/**
+ * Returns a hash of the endpoints, whatever their order and scheme. A local endpoint is the same on every host, so the
+ * name of the host is added. So is that of a sole member, because its cluster has the id of all others with default URLs.
+ */
+export function deriveSource(
+  { endpoint, fallbacks = [] }: Pick<EndpointOptions, 'endpoint' | 'fallbacks'>,
+  { members }: Pick<HealthyMember, 'members'>,
+  host = hostname(),
+): string {
+  const parsed = [endpoint, ...fallbacks].map(parseEndpoint);
+  const addresses = parsed.map(({ to }) => ('path' in to ? to.path : `${to.host}:${to.port}`));
+  // The authority of a socket is `localhost`.
+  const isLocal = parsed.some(({ authority }) => isLoopbackUrl(`http://${authority}`));
+  const place = isLocal ? [host, members.length === 1 ? members[0]!.name : ''] : [];
+  const parts = [...[...new Set(addresses)].sort(), ...place];
+  return createHash('sha256').update(parts.join('\n')).digest('hex').slice(0, HASH_DIGITS);
+}
+
+/** Returns the warnings for the first backup of a series. `others` are the other backups, in order of time. */
+export function warnOfNewSeries(added: StoredBackup, others: readonly StoredBackup[]): string[] {
+  const ofCluster = others.filter(({ clusterId }) => clusterId === added.clusterId);
+  if (ofCluster.some(({ source }) => source === added.source)) return [];
+  if (ofCluster.length === 0 && others.length > 0)
+    return [`the other backups here are not of cluster ${formatId(added.clusterId)}: it may be new or wiped`];
+  const warnings: string[] = [];
+  const singles = groupBySeries([...ofCluster, added]).filter(([first, second]) => first!.source && !second);
+  if (singles.length >= SINGLE_SOURCES_MIN)
+    warnings.push(
+      `${singles.length} sources of this cluster have only one backup each, and no run prunes another source: if they are one job, give it ${flagText('source')} NAME`,
+    );
+  const previous = ofCluster.findLast((backup) => isUsable(backup) && backup.timeMs <= added.timeMs);
+  if (previous && previous.revision > added.revision)
+    warnings.push(
+      `${previous.name} has a higher revision: it is of another cluster with this id, or data is lost`,
+    );
+  return warnings;
+}

@@ -1,0 +1,63 @@
+import assert from 'node:assert/strict';
+import { readdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { test, type TestContext } from 'node:test';
+import { backupLs } from '../../../src/commands/backup/ls-command.ts';
+import type { BackupName } from '../../../src/input/backup-name.ts';
+import { backupName } from '../../support/backup-names.ts';
+import { runCommand } from '../../support/command.ts';
+import { writeFiles } from '../../support/layouts.ts';
+import { S3Stub } from '../../support/s3-stub.ts';
+import { scratch } from '../../support/scratch.ts';
+
+const DAY_MS = 86_400_000;
+const daysAgo = (days: number, over: Partial<BackupName> = {}): string =>
+  backupName({ timeMs: Date.now() - days * DAY_MS, extension: '.db.gz.age', ...over });
+const folderOf = (t: TestContext, ...names: string[]): string =>
+  writeFiles(scratch(t), Object.fromEntries(names.map((name) => [name, Buffer.alloc(600)])));
+
+test('judges the age by the newest usable backup that is not from the future', async (t) => {
+  const isTooOld = async (...names: string[]) =>
+    (await backupLs(folderOf(t, ...names), { maxAge: 2 * DAY_MS })).tooOld;
+  assert.equal(await isTooOld(daysAgo(9), daysAgo(1)), false);
+  assert.equal(await isTooOld(daysAgo(9), daysAgo(1, { mark: 'incomplete' })), false);
+  assert.equal(await isTooOld(daysAgo(9), daysAgo(1, { mark: 'damaged' }), daysAgo(-9)), true);
+  assert.equal(await isTooOld(), true);
+});
+
+test('warns of a silent series, but not of the names that its job had in an earlier release', async (t) => {
+  const folder = folderOf(t, daysAgo(40).replace('-job', ''), daysAgo(30, { source: 'other' }), daysAgo(1));
+  const { tooOld, warnings, series } = await backupLs(folder, { maxAge: 2 * DAY_MS });
+  assert.deepEqual([tooOld, series.map(({ source }) => source)], [false, [null, 'other', 'job']]);
+  assert.match(warnings.join('\n'), /^cluster 7 from other has had no backup since [^\n]+$/);
+  assert.equal((await backupLs(folder, { maxAge: 2 * DAY_MS, source: 'other' })).tooOld, true);
+});
+
+for (const flag of ['--keep', '--keep-daily', '--keep-weekly', '--keep-monthly'])
+  test(`${flag} shows what would be pruned, and removes nothing`, async (t) => {
+    const folder = folderOf(t, daysAgo(90), daysAgo(50), daysAgo(1));
+    assert.match((await runCommand(['backup', 'ls', folder, flag, '2'])).stdout, /, 1 to prune$/m);
+    assert.equal(readdirSync(folder).length, 3);
+  });
+
+test('lists a bucket with one request', async (t) => {
+  const stub = await S3Stub.start(t);
+  stub.objects.set(`etcd/${daysAgo(1)}`, Buffer.alloc(600));
+  assert.equal((await backupLs('s3://bucket/etcd')).newest?.sizeBytes, 600);
+  assert.equal(stub.requests.length, 1);
+});
+
+test('writes metrics, also if the destination cannot be listed', async (t) => {
+  const folder = folderOf(t, daysAgo(1));
+  const file = join(scratch(t), 'ls.prom');
+  const flags = ['--max-age', '2d', '-w', 'prometheus', '--output', file];
+  for (const [destination, exitCode] of [
+    [folder, 0],
+    [join(folder, 'absent'), 1],
+  ] as const) {
+    assert.equal((await runCommand(['backup', 'ls', destination, ...flags])).exitCode, exitCode);
+    const metrics = readFileSync(file, 'utf8');
+    assert.match(metrics, new RegExp(`^etcdkit_backup_check_success{.*} ${1 - exitCode}$`, 'm'));
+    assert.match(metrics, /^etcdkit_backup_max_age_seconds{.*} 172800$/m);
+  }
+});
