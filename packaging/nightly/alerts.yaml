@@ -58,3 +58,14 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: 'Prometheus receives no metrics of the backup check'
+      - alert: EtcdBackupRestoreNotProven
+        expr: etcdkit_drill_success == 0 or time() - etcdkit_drill_timestamp_seconds > 8 * 86400
+        labels: { severity: warning }
+        annotations:
+          summary: 'No proven restore of {{ $labels.directory }}: the last drill failed, or is older than 8 days'
+      - alert: EtcdBackupDrillAbsent
+        expr: absent(etcdkit_drill_timestamp_seconds)
+        for: 8d
+        labels: { severity: warning }
+        annotations:
+          summary: 'No proven restore: Prometheus has received no metrics of a drill for 8 days'

@@ -28,13 +28,18 @@ spec:
               args:
                 - backup
                 - /backups
-                - --keep=14
+                - --source=control-plane-1 # Change: a name that no other job with this destination has.
+                - --keep=7
+                - --keep-daily=14
+                - --keep-weekly=8
+                - --keep-monthly=12
                 - --endpoints=https://127.0.0.1:2379
                 - --cacert=/pki/ca.crt
                 - --cert=/pki/healthcheck-client.crt
                 - --key=/pki/healthcheck-client.key
                 # A new host also needs the CAs and the API server's encryption file. To store them, mount each
-                # at its path on the node, and add these flags. Then run verify where the secret key is kept.
+                # at its path on the node, and add these flags. The container verify then needs the secret key,
+                # so give it the arguments of list-cronjob.yaml, and run verify where that key is kept.
                 # - --include=/etc/kubernetes/pki
                 # - --include=ENCRYPTION-FILE
                 # - --encrypt-to=AGE-PUBLIC-KEY
