@@ -23,6 +23,16 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: 'There is no recent good backup in {{ $labels.directory }}'
+      # One job has stopped, and another one with the same destination hides that from the rule above.
+      - alert: EtcdBackupSeriesSilent
+        expr: >-
+          etcdkit_backup_series_newest_timestamp_seconds
+          < on (job, instance, directory, check) group_left ()
+          (etcdkit_backup_check_timestamp_seconds - etcdkit_backup_max_age_seconds
+          <= etcdkit_backup_newest_good_timestamp_seconds)
+        labels: { severity: warning }
+        annotations:
+          summary: 'There is no recent backup from {{ $labels.source }} in {{ $labels.directory }}'
       - alert: EtcdBackupRevisionStuck
         expr: etcdkit_backup_revision_advanced == 0
         labels: { severity: warning }

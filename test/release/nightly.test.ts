@@ -3,12 +3,13 @@
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { chmodSync, chownSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { gzipSync } from 'node:zlib';
 import { parse, stringify } from 'yaml';
+import { formatBackupName } from '../../src/input/backup-name.ts';
 import { debianPackages } from '../oracle/debian.ts';
-import { changeValue, writeBackup } from '../support/backup-series.ts';
+import { changeValue, HOUR_MS, writeBackup } from '../support/backup-series.ts';
 import { startBackupSource } from '../support/backup-source.ts';
 import { runCommand } from '../support/command.ts';
 import { projectRoot } from '../support/project.ts';
@@ -21,7 +22,7 @@ const manifest = (name: string): string => readFileSync(join(MANIFESTS, name), '
 const podOf = (name: string) => parse(manifest(name)).spec.jobTemplate.spec.template.spec;
 const EXPORTED = '/var/lib/node_exporter/textfile_collector';
 const unitWithMetrics = (name: string): string =>
-  manifest(name).replaceAll('\\\n', '').replaceAll('${METRICS}', EXPORTED).replaceAll(' $BACKUP_FLAGS', '');
+  manifest(name).replaceAll('\\\n', '').replaceAll('${METRICS}', EXPORTED).replaceAll(/ \$\w+_FLAGS/g, '');
 const POD = podOf('cronjob.yaml');
 const [CONTAINER] = POD.containers;
 
@@ -59,9 +60,9 @@ function promtool(args: readonly string[], input = ''): void {
 }
 
 /** Returns the metrics that the job wrote, after promtool has accepted them. */
-function metricsIn({ metrics }: Volumes): string {
-  assert.deepEqual(readdirSync(metrics), ['etcdkit.prom']);
-  const path = join(metrics, 'etcdkit.prom');
+function metricsIn({ metrics }: Volumes, name = 'etcdkit.prom'): string {
+  assert.deepEqual(readdirSync(metrics), [name]);
+  const path = join(metrics, name);
   assert.equal(statSync(path).mode & 0o777, 0o644);
   const text = readFileSync(path, 'utf8');
   promtool(['check', 'metrics'], text);
@@ -71,7 +72,7 @@ function metricsIn({ metrics }: Volumes): string {
 /** Asserts which alerts fire if Prometheus scrapes `metrics` for some hours after the check. Samples of `/gone` end sooner. */
 function assertAlerts(t: TestContext, metrics: string, expected: readonly string[], hours = 23): void {
   // promtool's clock starts at 0, so all times are shifted by the time of the check.
-  const checked = Number(/^etcdkit_backup_check_timestamp_seconds\S* (\d+)$/m.exec(metrics)?.[1]);
+  const checked = Number(/^etcdkit_(?:backup_check|drill)_timestamp_seconds\S* (\d+)$/m.exec(metrics)?.[1]);
   const inputs = Array.from(metrics.matchAll(/^(etcdkit_.*) (\S+)$/gm), ([, series, value]) => ({
     series,
     values: `${Number(value) - (series!.includes('_timestamp_') ? checked : 0)}+0x${(series!.includes('/gone"') ? 2 : hours) * 12}`,
@@ -257,16 +258,83 @@ test('the jobs that make and check a backup run in the image, and alert if the r
   }
 });
 
+/** Returns the arguments of a job, from its CronJob and from its service. */
+function commandsOf(job: 'drill' | 'list'): string[][] {
+  const [, line] = /^ExecStart=\S+ (.*)/m.exec(unitWithMetrics(`etcdkit-${job}.service`))!;
+  return [podOf(`${job}-cronjob.yaml`).containers[0].args, line!.split(/ +/)];
+}
+
+/** Runs such a command in the image, and returns its exit code and its metrics. Only a drill gets a /tmp. */
+async function runOn(volumes: Volumes, args: string[]): Promise<[code: number, metrics: string]> {
+  const output = args.at(-1)!.replace('--output=', '');
+  const mounts = [
+    { source: volumes.backups, target: args.find((word) => word.startsWith('/'))!, isReadOnly: true },
+    { source: volumes.metrics, target: dirname(output) },
+    ...(args[0] === 'drill' ? [{ source: volumes.tmp, target: '/tmp' }] : []),
+  ];
+  const { code } = await runInImage(args, { mounts });
+  return [code, metricsIn(volumes, basename(output))];
+}
+
+test('the weekly drill runs in the image, and alerts if it fails, stops or has never run', async (t) => {
+  const DAYS_9 = 9 * 24;
+  for (const args of commandsOf('drill')) {
+    const volumes = volumesOf(t);
+    const backup = join(volumes.backups, 'a.db');
+    writeBackup(backup, { revision: 3, ageHours: 2 });
+    const [code, passed] = await runOn(volumes, args);
+    assert.equal(code, 0);
+    assertAlerts(t, passed, ['CheckAbsent'], 7.5 * 24);
+    assertAlerts(t, passed, ['CheckAbsent', 'RestoreNotProven'], DAYS_9);
+    writeBackup(backup, { revision: 3, ageHours: 2, damage: changeValue });
+    const [failedCode, failed] = await runOn(volumes, args);
+    assert.equal(failedCode, 3);
+    assertAlerts(t, failed, ['CheckAbsent', 'RestoreNotProven']);
+  }
+  assertAlerts(t, '', ['CheckAbsent', 'DrillAbsent'], DAYS_9);
+});
+
+const LISTS: ReadonlyArray<[name: string, hoursBySource: Record<string, number>, code: number, alerts: string[]]> = [
+  ['recent', { a: 2, b: 3 }, 0, []],
+  ['old', { a: 30 }, 1, ['TooOld']],
+  ['recent and old', { a: 2, b: 30 }, 0, ['SeriesSilent']],
+  ['no', {}, 1, ['NoneGood', 'TooOld']],
+];
+
+for (const [name, hoursBySource, code, alerts] of LISTS)
+  test(`the hourly list feeds the alerts for ${name} encrypted backups, without a key`, async (t) => {
+    for (const args of commandsOf('list')) {
+      const volumes = volumesOf(t);
+      for (const [source, hours] of Object.entries(hoursBySource)) {
+        const facts = { timeMs: Date.now() - hours * HOUR_MS, clusterId: 1n, source, revision: 2, keyCount: 1 };
+        const file = formatBackupName({ ...facts, extension: '.db.gz.age', mark: 'good' });
+        writeFileSync(join(volumes.backups, file), 'age-encryption.org/v1\n', { mode: 0 });
+      }
+      const [actual, metrics] = await runOn(volumes, args);
+      assert.equal(actual, code);
+      assertAlerts(t, metrics, alerts);
+    }
+  });
+
+test('both backup jobs keep the same backups, and the CronJob names its source', () => {
+  const { args } = podOf('backup-cronjob.yaml').initContainers[0] as { args: string[] };
+  const rules = args.filter((word) => word.startsWith('--keep'));
+  assert.deepEqual(rules, ['--keep=7', '--keep-daily=14', '--keep-weekly=8', '--keep-monthly=12']);
+  assert.deepEqual(manifest('etcdkit-backup.service').match(/--keep\S+/g), rules);
+  assert.ok(args.some((word) => word.startsWith('--source=')));
+});
+
 test('the manifests require no path of the host but the backups and three TLS files', () => {
   const pathsOf = (name: string): string[] =>
     podOf(name).volumes.flatMap((volume: { hostPath?: { path: string } }) => volume.hostPath?.path ?? []);
   const files = ['ca.crt', 'healthcheck-client.crt', 'healthcheck-client.key'];
-  assert.deepEqual(pathsOf('cronjob.yaml'), ['/var/backups/etcd']);
+  for (const name of ['cronjob.yaml', 'drill-cronjob.yaml', 'list-cronjob.yaml'])
+    assert.deepEqual(pathsOf(name), ['/var/backups/etcd']);
   assert.deepEqual(pathsOf('backup-cronjob.yaml'), [
     '/var/backups/etcd',
     ...files.map((name) => `/etc/kubernetes/pki/etcd/${name}`),
   ]);
-  for (const name of ['etcdkit-backup.service', 'etcdkit-verify.service'])
+  for (const name of readdirSync(MANIFESTS).filter((file) => file.endsWith('.service')))
     assert.doesNotMatch(manifest(name), /^(?:EnvironmentFile|ReadWritePaths)=(?:.* )?\//m);
 });
 
