@@ -60,6 +60,8 @@ export interface BackupList {
   isFolder: boolean;
   /** Sorted by path within each folder. */
   backups: ListedBackup[];
+  /** The backups that the option `newest` has left out. */
+  older?: ListedBackup[];
   skipped: SkippedFile[];
   /** The reason why S3 could not be listed. */
   error?: ToolError;
@@ -302,7 +304,7 @@ function newestModifiedMs(entries: readonly FolderEntry[]): number | undefined {
 
 /** Returns the time in a name from a layout, unless it is in the future. A copy or an upload gives the file a new time. */
 function pastTimeInName(path: string, nowMs: number): number | undefined {
-  const timeMs = isNamedAsBackup(path) ? timeInName(path) : NaN;
+  const timeMs = isNamedAsBackup(path.replace(FAILED_SUFFIX, '')) ? timeInName(path) : NaN;
   return timeMs <= nowMs + CLOCK_SKEW_MS + zoneUncertaintyMs(path) ? timeMs : undefined;
 }
 
@@ -340,6 +342,7 @@ function withNewest(list: BackupList, count: number): BackupList {
   return {
     ...list,
     backups,
+    older: [...older],
     skipped: [
       ...list.skipped.filter(({ path, isKnown }) => !isKnown || !olderFolders.has(dirname(path))),
       { path: list.path, reason, isKnown: true },

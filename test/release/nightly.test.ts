@@ -22,7 +22,10 @@ const manifest = (name: string): string => readFileSync(join(MANIFESTS, name), '
 const podOf = (name: string) => parse(manifest(name)).spec.jobTemplate.spec.template.spec;
 const EXPORTED = '/var/lib/node_exporter/textfile_collector';
 const unitWithMetrics = (name: string): string =>
-  manifest(name).replaceAll('\\\n', '').replaceAll('${METRICS}', EXPORTED).replaceAll(/ \$\w+_FLAGS/g, '');
+  manifest(name)
+    .replaceAll('\\\n', '')
+    .replaceAll('${METRICS}', EXPORTED)
+    .replaceAll(/ \$\w+_FLAGS/g, '');
 const POD = podOf('cronjob.yaml');
 const [CONTAINER] = POD.containers;
 
@@ -294,7 +297,9 @@ test('the weekly drill runs in the image, and alerts if it fails, stops or has n
   assertAlerts(t, '', ['CheckAbsent', 'DrillAbsent'], DAYS_9);
 });
 
-const LISTS: ReadonlyArray<[name: string, hoursBySource: Record<string, number>, code: number, alerts: string[]]> = [
+const LISTS: ReadonlyArray<
+  [name: string, hoursBySource: Record<string, number>, code: number, alerts: string[]]
+> = [
   ['recent', { a: 2, b: 3 }, 0, []],
   ['old', { a: 30 }, 1, ['TooOld']],
   ['recent and old', { a: 2, b: 30 }, 0, ['SeriesSilent']],
@@ -306,7 +311,13 @@ for (const [name, hoursBySource, code, alerts] of LISTS)
     for (const args of commandsOf('list')) {
       const volumes = volumesOf(t);
       for (const [source, hours] of Object.entries(hoursBySource)) {
-        const facts = { timeMs: Date.now() - hours * HOUR_MS, clusterId: 1n, source, revision: 2, keyCount: 1 };
+        const facts = {
+          timeMs: Date.now() - hours * HOUR_MS,
+          clusterId: 1n,
+          source,
+          revision: 2,
+          keyCount: 1,
+        };
         const file = formatBackupName({ ...facts, extension: '.db.gz.age', mark: 'good' });
         writeFileSync(join(volumes.backups, file), 'age-encryption.org/v1\n', { mode: 0 });
       }

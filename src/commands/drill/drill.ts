@@ -13,6 +13,7 @@ import { ownCommand } from '../../base/work/program.ts';
 import { readKeyring } from '../../check/keyring-file.ts';
 import { describeUnusableKeys, type KubeNeeds, OLD_KEYS_HINT } from '../../check/kube-needs.ts';
 import { countsAsDamage } from '../../check/outcome.ts';
+import { describeIncomplete, listSilentSeries } from '../../check/series-warnings.ts';
 import { verify } from '../../check/verify.ts';
 import { withClient } from '../../client/with-client.ts';
 import { CorruptError, ToolError, UsageError } from '../../errors.ts';
@@ -22,7 +23,6 @@ import {
   type ListedBackup,
   EXCLUDED,
   listBackups,
-  type ListOptions,
   findNewestBackup,
   noBackupError,
   findPostdatedBackup,
@@ -252,8 +252,8 @@ async function timed<T>(run: () => Promise<T>): Promise<[result: T, tookMs: numb
 }
 
 /** Returns the newest backup of a folder, because a recovery would use that one. */
-async function chooseBackup(operand: string, options: ListOptions, context: Context): Promise<ListedBackup> {
-  const list = await listBackups(operand, options, context);
+async function chooseBackup(operand: string, options: DrillOptions, context: Context): Promise<ListedBackup> {
+  const list = await listBackups(operand, { exclude: options.exclude }, context);
   if (list.error) throw list.error;
   const postdated = findPostdatedBackup(list);
   if (postdated)
@@ -274,6 +274,11 @@ async function chooseBackup(operand: string, options: ListOptions, context: Cont
   for (const { path, reason, isKnown } of list.skipped)
     if (reason === EXCLUDED || (!isKnown && !isNamedAsText(basename(path))))
       context.notice?.(`${path} is skipped: ${reason}`);
-  if (list.doubt) context.notice?.(`Warning: ${list.doubt}`);
+  const doubts = [
+    list.doubt ?? [],
+    describeIncomplete(newest?.path ?? operand),
+    listSilentSeries([list], options.maxAge),
+  ];
+  for (const doubt of doubts.flat()) context.notice?.(`Warning: ${doubt}`);
   return newest ?? { ...list.backups[0], path: operand };
 }

@@ -5,6 +5,7 @@ import { findBackupTimeMs, findDataTimeMs } from '../../check/backup-age.ts';
 import type { KubeNeeds } from '../../check/kube-needs.ts';
 import { worstOutcome } from '../../check/outcome.ts';
 import type { VerifyReport } from '../../check/report.ts';
+import { describeIncomplete } from '../../check/series-warnings.ts';
 import {
   inOrderOfTime,
   CLOCK_SKEW_MS,
@@ -14,6 +15,7 @@ import {
 import { nameWithoutTime, parseGardenerName, timeInName, zoneUncertaintyMs } from '../../input/layouts.ts';
 import { statInput } from '../../input/operand.ts';
 import { parseBackupName } from '../../input/backup-name.ts';
+import { describeSeries } from '../../input/backup-series.ts';
 import { BACKUP_STATES, type BackupState } from './states.ts';
 
 export interface CheckedBackup {
@@ -40,7 +42,7 @@ export interface BackupSummary {
   doubts: readonly string[];
   newest: CheckedBackup | undefined;
   newestGood: CheckedBackup | undefined;
-  /** The good backup before `newestGood`, except those that other hosts took at the same time. */
+  /** The good backup before `newestGood`, of its own series if that has one, except those that other hosts took at the same time. */
   previousGood: CheckedBackup | undefined;
   /** Undefined unless two good backups have a known revision. */
   hasAdvanced: boolean | undefined;
@@ -97,9 +99,10 @@ export function summarizeBackups(checked: readonly CheckedBackup[], options: Sum
   const dated = byTime.filter((backup) => backup.modifiedMs !== undefined && !postdated.includes(backup));
   const [newest] = dated;
   const [newestGood, ...older] = dated.filter(({ state }) => state === 'good');
-  const previousGood = older.find(
+  const comparable = older.filter(
     ({ identity, path }) => identity !== newestGood!.identity && !isOfSameRound(path, newestGood!.path),
   );
+  const previousGood = comparable.find(({ path }) => isOfSameSeries(path, newestGood!.path)) ?? comparable[0];
   const inState = (wanted: BackupState): CheckedBackup[] => byTime.filter(({ state }) => state === wanted);
   const backups = BACKUP_STATES.flatMap(inState);
   const newestMs = findDataTimeMs(newest?.modifiedMs ?? -Infinity, newest?.kubernetes);
@@ -129,6 +132,12 @@ export function summarizeBackups(checked: readonly CheckedBackup[], options: Sum
   };
 }
 
+/** Returns whether one job of `backup` has named both files. */
+function isOfSameSeries(a: string, b: string): boolean {
+  const [first, second] = [a, b].map((path) => parseBackupName(basename(path)));
+  return first !== undefined && second !== undefined && describeSeries(first) === describeSeries(second);
+}
+
 /** Returns whether two hosts took these backups on one schedule. Their revisions can then be in any order. */
 function isOfSameRound(a: string, b: string): boolean {
   const hasRevisionInName = parseBackupName(basename(a)) ?? parseGardenerName(basename(a));
@@ -143,6 +152,7 @@ export function listWarnings(summary: BackupSummary): string[] {
     ({ path, modifiedMs }) =>
       `the time of ${path}, ${timeText(modifiedMs!)}, is in the future and is ignored`,
   );
+  if (newestGood) warnings.push(...describeIncomplete(newestGood.path));
   if (isOldByName)
     warnings.push(
       `by the date in its name, ${newest!.path} is too old; it may be a new copy of an old backup`,

@@ -2,6 +2,7 @@
 import { isDirectory } from '../../base/fs/directory.ts';
 import { sh } from '../../base/text/shell.ts';
 import { isWalOnly, type Layer, LAYERS, type VerifyReport } from '../../check/report.ts';
+import { listSilentSeries } from '../../check/series-warnings.ts';
 import { type Context, plainContext } from '../../context.ts';
 import { type ErrorCode, type ToolError, UsageError } from '../../errors.ts';
 import {
@@ -201,7 +202,11 @@ function toResult(lists: readonly BackupList[], series: Series): VerifyResult {
     advanced: series.hasAdvanced ?? null,
     maxAgeMs: series.maxAgeMs ?? null,
     tooOld: series.isTooOld,
-    warnings: [...listWarnings(series), ...summarizeWarnings(inputs)],
+    warnings: [
+      ...listWarnings(series),
+      ...listSilentSeries(lists, series.maxAgeMs),
+      ...summarizeWarnings(inputs),
+    ],
     fleet: null,
   };
 }

@@ -25,5 +25,8 @@ test('escapes a file name, and prints its series once', async () => {
 test('the reference lists exactly the metrics that exist', async () => {
   const text = await formatMetrics('c');
   const page = readFileSync(join(projectRoot(), 'docs/reference/metrics.md'), 'utf8');
-  assert.deepEqual(page.match(/(?<=^\| `)etcdkit_(?!backup_job_|drill_)\w+/gm), text.match(/(?<=^# TYPE )\w+/gm));
+  assert.deepEqual(
+    page.match(/(?<=^\| `)etcdkit_(?!backup_job_|drill_)\w+/gm),
+    text.match(/(?<=^# TYPE )\w+/gm),
+  );
 });

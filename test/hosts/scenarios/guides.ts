@@ -38,7 +38,9 @@ export const nightlyBackup: Scenario = {
     await h1.run('gunzip -c /var/backups/etcd/*.gz | grep -qaF /rig/0/50');
     await h1.run('systemctl disable --now etcdkit-backup.timer');
     for (const job of ['list', 'drill']) {
-      await h1.run(`cp etcdkit-${VERSION}-${PLATFORM}/packaging/nightly/etcdkit-${job}.* /etc/systemd/system/`);
+      await h1.run(
+        `cp etcdkit-${VERSION}-${PLATFORM}/packaging/nightly/etcdkit-${job}.* /etc/systemd/system/`,
+      );
       await h1.run(`systemctl enable --now etcdkit-${job}.timer`);
       await h1.run(`systemctl start etcdkit-${job}.service`);
       await h1.run(`systemctl disable --now etcdkit-${job}.timer`);
