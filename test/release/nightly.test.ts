@@ -319,7 +319,7 @@ for (const [name, hoursBySource, code, alerts] of LISTS)
           keyCount: 1,
         };
         const file = formatBackupName({ ...facts, extension: '.db.gz.age', mark: 'good' });
-        writeFileSync(join(volumes.backups, file), 'age-encryption.org/v1\n', { mode: 0 });
+        writeFileSync(join(volumes.backups, file), 'age-encryption.org/v1\n'.padEnd(4096), { mode: 0 });
       }
       const [actual, metrics] = await runOn(volumes, args);
       assert.equal(actual, code);
