@@ -91,6 +91,8 @@ test('exchanges the token of a service account for keys', async (t) => {
   });
   assert.equal(await sizeOfObject(), 3);
   assert.match(stub.requests.at(-1)!.headers.authorization!, /Credential=role\//);
+  await sizeOfObject();
+  assert.equal(stub.requests.filter(({ body }) => body.includes('WebIdentityToken')).length, 1);
 });
 
 test('trusts a server only with its CA, also through a proxy', async (t) => {
