@@ -131,7 +131,7 @@ export async function streamBackup(
   client: Client,
   staged: Pick<StagedFile, 'write'>,
   pacer: Pacer,
-  { networkTimeoutMs: silenceMs }: Pick<Context, 'networkTimeoutMs'> = {},
+  { networkTimeoutMs: silenceMs }: Context,
 ): Promise<ReceivedBackup> {
   const [endpoint = ''] = client.endpoints;
   const backup = new IncomingBackup();

@@ -51,6 +51,7 @@ import { type Inclusion, listMissingPaths, readIncludedFiles } from './included.
 import { type PackOptions, Packer } from './packing.ts';
 import { parseListing, planRetention, type RetentionRules } from './retention.ts';
 import { deriveSource, warnOfNewSeries } from './source.ts';
+import type { SseOptions } from './sse.ts';
 import type { ConnectionOptions } from '../../ui/connection-flags.ts';
 import { flagText } from '../../ui/flags.ts';
 import { readConnectionOrHost, readHostOptions } from '../../host/options.ts';
@@ -67,7 +68,8 @@ const VERBS =
   /^(?:ls|list|get|show|describe|status|check|verify|create|save|run|restore|prune|forget|delete|rm|help)$/;
 
 /** The options of `backup`. Without `endpoints`, it uses the etcd of this host. */
-export interface BackupOptions extends RunOptions, ConnectionOptions, HostOptions, RetentionRules {
+export interface BackupOptions
+  extends RunOptions, ConnectionOptions, HostOptions, RetentionRules, SseOptions {
   /** Name of this job, which prunes only its own backups. Defaults to a hash of the endpoints. */
   source?: string | undefined;
   /** Public keys of age, `age1…`. Each of their secret keys can decrypt the backup. */
@@ -104,6 +106,8 @@ export interface BackupResult {
   missingPaths: string[];
   /** Paths of the backups that were removed. */
   prunedPaths: string[];
+  /** Whether the removed backups stay as old versions, because the bucket has versioning. */
+  hasOldVersions: boolean;
   /** Number of usable backups of this series that remain, including the new one. */
   keptCount: number;
   /** Members that were passed over, alarms, and the backups that are kept for earlier falls. */
@@ -151,7 +155,7 @@ export async function backup(
   const isEncrypted = encryptTo.length > 0;
   // An invalid key fails before any work.
   if (isEncrypted) await startEncryption(encryptTo);
-  const destination = await openDestination(folder, context);
+  const destination = await openDestination(folder, options, context);
   const { entries, isMember } = await readFolder(folder, context);
   if (isMember)
     throw new RefusedError('restore.target-exists', `${folder} holds the files of a member`, {
@@ -178,6 +182,7 @@ export async function backup(
   const added = { ...named, name: formatBackupName(named), sizeBytes: packed.size };
   const path = childPath(folder, added.name);
   await destination.store(added.name, packed, createCheck(path));
+  warnings.push(...destination.warnings);
 
   const others = parseListing(entries);
   const series = [
@@ -225,6 +230,7 @@ export async function backup(
     leftOut,
     missingPaths: listMissingPaths(root, fetched.kubernetes, included),
     prunedPaths: pruning.removed.map((name) => childPath(folder, name)),
+    hasOldVersions: destination.hasOldVersions,
     keptCount: series.filter((stored) => isUsable(stored) && !removed.has(stored.name)).length,
     warnings,
     failure: failure?.code ?? null,
@@ -340,7 +346,7 @@ async function fetchFrom(
         // The names of overlapping jobs keep the order of their revisions only if the time is that of this request.
         timeMs = Date.now();
         packing = new Packer(file, { ...form, timeMs }, context);
-        return streamBackup(client, file.observe(outputTo(created)), pacer);
+        return streamBackup(client, file.observe(outputTo(created)), pacer, context);
       }),
     ).catch(explainFullScratch);
     file.end();

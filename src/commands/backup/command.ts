@@ -11,6 +11,7 @@ import { CONNECTION_FLAGS } from '../../ui/shared-flags.ts';
 import type { BackupOptions, BackupResult } from './backup.ts';
 import { backupGauges, backupText } from './print.ts';
 import { RETENTION_FLAGS } from './retention-flags.ts';
+import { SSE_FLAGS } from './sse.ts';
 
 const FLAGS = {
   ...RETENTION_FLAGS,
@@ -25,6 +26,7 @@ const FLAGS = {
     isVerbatim: true,
     text: 'Store this file or folder too, such as /etc/kubernetes/pki; may be repeated',
   },
+  ...SSE_FLAGS,
   ...HOST_FLAGS,
   ...CONNECTION_FLAGS,
   endpoints: {

@@ -49,8 +49,8 @@ export interface BackupDestination {
  */
 export async function openDestination(
   path: string,
+  options: SseOptions,
   context: Context,
-  options: SseOptions = {},
 ): Promise<BackupDestination> {
   const encryption = readSseOptions(options);
   if (isS3Url(path)) return await inS3(path, encryption, context);

@@ -18,6 +18,9 @@ export function backupText(result: BackupResult): string {
     result.includedCount > 0 ? labeledLine('included', plural(result.includedCount, 'file')) : '',
     keys.length > 0 ? labeledLine('needs', describeKeys(keys)) : '',
     ...prunedPaths.map((path) => labeledLine('removed', path)),
+    result.hasOldVersions
+      ? labeledLine('versions', 'old versions stay until a lifecycle rule of the bucket expires them')
+      : '',
     labeledLine('kept', `${plural(keptCount, 'backup')} from source ${result.source}`),
     labeledLine('took', `${(tookMs / 1000).toFixed(1)}s`),
     missingPathsLines(result),

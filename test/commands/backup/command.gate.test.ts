@@ -15,6 +15,8 @@ const TESTS = flagEffectTests(
     source: ['backup backups --endpoints 127.0.0.1:0', '--source a/b', /--source needs/],
     'encrypt-to': ['backup backups --endpoints 127.0.0.1:0', '--encrypt-to wrong', /not a public key/],
     include: 'commands/backup/included.gate.test.ts',
+    sse: ['backup backups --endpoints 127.0.0.1:0', '--sse AES256', /needs a destination in S3/],
+    'sse-kms-key-id': 'commands/backup/destination.gate.test.ts',
     output: ['backup backups -w prometheus', '-o job.prom', /^file job\.prom$/m],
   },
   { prepare: plantDisk },
