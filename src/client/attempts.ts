@@ -21,6 +21,8 @@ const AUTH_CHANGES_MAX = 100;
 export interface RequestOptions {
   /** Time after which the call fails with DEADLINE_EXCEEDED. It includes connecting, logging in and all retries. */
   timeoutMs?: number | undefined;
+  /** For `stream`: the longest wait for the next response, or 0 for no limit. Defaults to 5 minutes, and to 0 for `Observe`. */
+  silenceMs?: number | undefined;
   /** Signal that makes the call fail with CANCELLED. */
   signal?: AbortSignal | undefined;
   /** Makes a member without a leader fail the call. By default, a unary call then tries the next endpoint. */

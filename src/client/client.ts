@@ -82,7 +82,7 @@ export class Client {
   async *stream<M extends StreamMethod>(
     method: M,
     request: RequestOf<M>,
-    options: RequestOptions & { silenceMs?: number | undefined } = {},
+    options: RequestOptions = {},
   ): AsyncGenerator<ResponseOf<M>, void> {
     const { silenceMs = SILENCE_MS[method] } = options;
     const { path, message, response } = encodeCall(method, request);
