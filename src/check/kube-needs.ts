@@ -32,7 +32,7 @@ export interface KubeNeeds {
 /** The Nodes that report one version of Kubernetes. */
 export interface NodeVersion {
   /** Version of the kubelet, such as `v1.33.2`. */
-  version: string;
+  kubeletVersion: string;
   /** Number of Nodes. */
   nodeCount: number;
 }
@@ -96,7 +96,10 @@ export async function readKubeNeeds(
     if (pacer.isDue()) await pacer.yieldIfDue();
   }
   if (lastMs === undefined && nodeCounts.size === 0 && !hasTraces) return undefined;
-  const nodeVersions = Array.from(nodeCounts, ([version, nodeCount]) => ({ version, nodeCount }));
+  const nodeVersions = Array.from(nodeCounts, ([kubeletVersion, nodeCount]) => ({
+    kubeletVersion,
+    nodeCount,
+  }));
   const configMap = rootCa && decodeKubeValue(decrypt(rootCa.value, rootCa.key)).object;
   const pem = membersOf(configMap?.['data'])['ca.crt'];
   return {
@@ -115,7 +118,7 @@ function isObject({ key, value }: Omit<StoredObject, 'revision'>): boolean {
 export function describeNodeVersions(versions: readonly NodeVersion[]): string {
   const phrases = versions
     .slice(0, ITEMS_SHOWN)
-    .map(({ version, nodeCount }) => `${version} on ${plural(nodeCount, 'node')}`);
+    .map(({ kubeletVersion, nodeCount }) => `${kubeletVersion} on ${plural(nodeCount, 'node')}`);
   const restCount = versions.length - phrases.length;
   return joinWithAnd(restCount > 0 ? [...phrases, plural(restCount, 'more version')] : phrases);
 }

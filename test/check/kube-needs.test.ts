@@ -147,8 +147,8 @@ test('counts the versions that the live Nodes report', async (t) => {
     ['minions/removed', null],
   ]);
   assert.deepEqual((await verify(path)).inputs[0]!.kubernetes!.nodeVersions, [
-    { version: 'v1.33.2', nodeCount: 2 },
-    { version: 'v1.32.6', nodeCount: 1 },
+    { kubeletVersion: 'v1.33.2', nodeCount: 2 },
+    { kubeletVersion: 'v1.32.6', nodeCount: 1 },
   ]);
   assert.match(
     (await runCommand(['verify', path])).stdout,
@@ -162,7 +162,7 @@ test('reads the version of a Node in protobuf as the full decoder does', async (
   const versions = Array.from(stdout.matchAll(/"kubeletVersion": ?"([^"]+)"/g), ([, version]) => version);
   const { inputs } = await verify(path);
   assert.deepEqual(inputs[0]!.kubernetes!.nodeVersions, [
-    { version: versions[0], nodeCount: versions.length },
+    { kubeletVersion: versions[0], nodeCount: versions.length },
   ]);
 });
 

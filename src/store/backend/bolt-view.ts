@@ -23,9 +23,10 @@ export class BoltView implements BackendView {
     this.#reader = new TreeReader(this.#bolt.pages, this.#bolt.checker, options.cacheBytes);
   }
 
-  get(label: string, key: Uint8Array): Uint8Array | undefined {
+  get(label: string, key: Uint8Array, reading?: 'once'): Uint8Array | undefined {
     const bucket = this.#bolt.bucket(label);
-    return bucket && this.#reader.get(bucket, key);
+    if (!bucket) return undefined;
+    return reading === 'once' ? this.#reader.getOnce(bucket, key) : this.#reader.get(bucket, key);
   }
 
   layering(): Layering {
