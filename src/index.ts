@@ -17,6 +17,7 @@ export type {
   ListedSeries,
   ListedSeriesBackup,
 } from './commands/backup/list.ts';
+export type { LeftOutPath } from './commands/backup/included.ts';
 export type { KeepReason, RetentionRules } from './commands/backup/retention.ts';
 export type { BackupMark } from './input/backup-name.ts';
 export { bundleCreate } from './commands/bundle/command.ts';

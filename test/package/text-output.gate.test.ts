@@ -13,8 +13,8 @@ const WIDTH = 100;
 const PRINTS_DATA =
   /^(?:db\/|k8s\/(?:encryption|get|incident)|kv\/(?:events|get|history)|snap\/|wal\/(?:dump|explain))/;
 const COMMAND = /^ +(?:etcd|etcdkit|etcdctl|kubectl|sed|mv) /;
-/** JSON, `fields`, `table`, metrics, a line of the log, and a row that ends in a key. */
-const DATA = /^(?:[[{"+|]|,"|etcdkit_|<time>\t)| {2}\/registry\/\S+$/;
+/** JSON, `fields`, `table`, metrics, a line of the log, and a row that ends in a key or in the name of a backup. */
+const DATA = /^(?:[[{"+|]|,"|etcdkit_|<time>\t)| {2}(?:\/registry\/|etcd-\d{8}T)\S+$/;
 
 const cases = goldenFiles().flatMap(({ name, path }) =>
   parseGolden(readFileSync(path, 'utf8'))

@@ -5,18 +5,11 @@
  * and prunes only the files of that list. They are older than its own backup, which it has read back by then. So a job
  * never removes a newer backup, and two jobs cannot remove each other's.
  */
-import { rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { onDispose } from '../../base/closing.ts';
-import { MORE_ROOM_HINT } from '../../base/fs/temporary-directory.ts';
 import { argument, sh } from '../../base/text/shell.ts';
 import { Pacer } from '../../base/work/pacer.ts';
 import type { KubeNeeds } from '../../check/kube-needs.ts';
-import { assertAccessible, countsAsDamage } from '../../check/outcome.ts';
 import { leavesUnchecked } from '../../check/report.ts';
-import { verify } from '../../check/verify.ts';
-import type { EndpointOptions } from '../../client/with-client.ts';
 import { CorruptError, type Finding, RefusedError, ToolError, UsageError } from '../../errors.ts';
 import { startEncryption } from '../../format/archive/age.ts';
 import { exceedsRatio } from '../../format/archive/archive.ts';
@@ -25,7 +18,6 @@ import type { HostOptions } from '../../host/find.ts';
 import { Root } from '../../host/root.ts';
 import {
   type BackupMark,
-  type BackupName,
   formatBackupName,
   isUsable,
   isValidSource,
@@ -36,19 +28,9 @@ import type { Context } from '../../context.ts';
 import { childPath } from '../../input/folder-entry.ts';
 import { readFolder } from '../../input/folder.ts';
 import { ScratchDirectory } from '../../input/scratch-directory.ts';
-import { EMPTY_STORE_REVISION } from '../../store/mvcc/newest-revision.ts';
-import { createFile, outputTo } from '../../store/new-file.ts';
-import { ArrivingFile } from './arriving-file.ts';
 import { type BackupDestination, openDestination } from './destination.ts';
-import {
-  chooseMembers,
-  failureOfMember,
-  type HealthyMember,
-  type MemberChoice,
-  withMember,
-} from '../../client/member-choice.ts';
-import { type Inclusion, listMissingPaths, readIncludedFiles } from './included.ts';
-import { type PackOptions, Packer } from './packing.ts';
+import { chooseMembers } from '../../client/member-choice.ts';
+import { type LeftOutPath, listMissingPaths, readIncludedFiles } from './included.ts';
 import { parseListing, planRetention, type RetentionRules } from './retention.ts';
 import { deriveSource, warnOfNewSeries } from './source.ts';
 import type { SseOptions } from './sse.ts';
@@ -56,10 +38,10 @@ import type { ConnectionOptions } from '../../ui/connection-flags.ts';
 import { flagText } from '../../ui/flags.ts';
 import { readConnectionOrHost, readHostOptions } from '../../host/options.ts';
 import type { RunOptions } from '../../ui/options.ts';
-import { streamBackup } from '../../output/fetch.ts';
-import { hintSteps, step } from '../../base/text/step.ts';
+import { step } from '../../base/text/step.ts';
 import { isDirectory } from '../../base/fs/directory.ts';
 import { andMore } from '../../base/text/humanize.ts';
+import { fetchFromAny } from './fetching.ts';
 
 /** No job runs this long, so an older temporary file belongs to a killed job. */
 const LEFTOVER_AGE_MS = 24 * 3_600_000;
@@ -101,7 +83,7 @@ export interface BackupResult {
   /** Number of files that are stored with it. */
   includedCount: number;
   /** The files to include that are not stored, each with its reason. */
-  leftOut: Array<{ path: string; reason: string }>;
+  leftOut: LeftOutPath[];
   /** Paths on this kubeadm host that a new host would need, and that are not stored with it. */
   missingPaths: string[];
   /** Paths of the backups that were removed. */
@@ -116,16 +98,6 @@ export interface BackupResult {
   failure: string | null;
   /** Duration of the job. */
   tookMs: number;
-}
-
-interface Fetched extends Pick<BackupName, 'timeMs' | 'revision' | 'keyCount'> {
-  file: ArrivingFile;
-  member: HealthyMember;
-  /** The running compression, which the receiver must dispose of. */
-  packing: Packer;
-  /** The first finding of the check, if it is not a note. */
-  damage: Finding | undefined;
-  kubernetes: KubeNeeds | undefined;
 }
 
 /**
@@ -241,7 +213,7 @@ export async function backup(
 /** Returns the errors of a run that stores a good database, but not all that was asked for. */
 function listShortfalls(
   splits: readonly string[],
-  leftOut: Inclusion['leftOut'],
+  leftOut: readonly LeftOutPath[],
   endpoint: string,
 ): ToolError[] {
   const errors: ToolError[] = [];
@@ -291,93 +263,6 @@ function assertValid(folder: string, { encryptTo = [], include = [], source }: B
       `${flagText('include')} needs ${flagText('encrypt-to')}, because such files are the master keys of the cluster`,
       { hint: 'create a key with age-keygen, and keep its secret part away from this host' },
     );
-}
-
-/** Tries the healthy members in order. Returns a damaged backup only if none has a good one. */
-async function fetchFromAny(
-  options: EndpointOptions,
-  {
-    members,
-    errors,
-    directory,
-    warnings,
-    ...form
-  }: PackOptions & MemberChoice & { directory: string; warnings: string[] },
-  context: Context,
-): Promise<Fetched> {
-  let damaged: Fetched | undefined;
-  for (const [index, member] of members.entries()) {
-    const { endpoint, alarms } = member;
-    const path = join(directory, `backup ${index}`);
-    const fetched = await fetchFrom(options, { member, path, form }, context).catch(failureOfMember);
-    if (fetched instanceof ToolError) errors.push(fetched);
-    else if (fetched.damage) {
-      await fetched.packing[Symbol.asyncDispose]();
-      damaged ??= fetched;
-      warnings.push(`the backup of ${endpoint} fails its check: ${fetched.damage.message}`);
-    } else {
-      warnings.push(...errors.map(({ message }) => `a member was passed over: ${message}`));
-      warnings.push(...alarms.map((alarm) => `${endpoint} reports ${alarm}`));
-      return fetched;
-    }
-    if (damaged?.file.path !== path) rmSync(path, { force: true });
-  }
-  if (damaged)
-    return { ...damaged, packing: new Packer(damaged.file, { ...form, timeMs: damaged.timeMs }, context) };
-  const [first] = errors as [ToolError];
-  const message = `cannot take a backup: ${errors.map((error) => error.message).join('; ')}`;
-  throw new ToolError(first.code, message, { hint: hintSteps(first), cause: first });
-}
-
-/** Receives and verifies the backup of one member, and packs it meanwhile. */
-async function fetchFrom(
-  server: EndpointOptions,
-  { member, path, form }: { member: HealthyMember; path: string; form: PackOptions },
-  context: Context,
-): Promise<Fetched> {
-  const { disk, signal, progress } = context;
-  const file = new ArrivingFile(path);
-  let timeMs = 0;
-  let packing: Packer | undefined;
-  const pacer = new Pacer({ signal, progress: progress?.('fetching') });
-  try {
-    await createFile(disk, path, (created) =>
-      withMember(server, member, signal, (client) => {
-        // The names of overlapping jobs keep the order of their revisions only if the time is that of this request.
-        timeMs = Date.now();
-        packing = new Packer(file, { ...form, timeMs }, context);
-        return streamBackup(client, file.observe(outputTo(created)), pacer, context);
-      }),
-    ).catch(explainFullScratch);
-    file.end();
-    const facts = await verifyFetched(path, member, context);
-    return { ...facts, file, packing: packing!, member, timeMs };
-  } catch (error) {
-    await packing?.[Symbol.asyncDispose]();
-    throw error;
-  }
-}
-
-function explainFullScratch(error: unknown): never {
-  if (!(error instanceof ToolError) || error.code !== 'io.no-space') throw error;
-  throw new ToolError(error.code, `no space is left in ${tmpdir()} for the backup`, { hint: MORE_ROOM_HINT });
-}
-
-async function verifyFetched(
-  path: string,
-  member: HealthyMember,
-  { signal, progress }: Context,
-): Promise<Pick<Fetched, 'revision' | 'keyCount' | 'damage' | 'kubernetes'>> {
-  const report = await verify(path, { isStrict: true, signal, progress: progress?.('verifying') });
-  assertAccessible(report);
-  const damage = report.findings.find(countsAsDamage);
-  const { revision = member.revision, keys: keyCount = 0, kubernetes } = report.facts;
-  // A gRPC proxy can send each request of one connection to another member.
-  if (!damage && revision < member.revision && member.revision > EMPTY_STORE_REVISION) {
-    const message = `${member.endpoint} sent revision ${revision}, but its cluster has reached ${member.revision}`;
-    throw new ToolError('backup.unhealthy', message);
-  }
-  return { revision, keyCount, damage, kubernetes };
 }
 
 /** Removes files until one removal fails. */

@@ -1,13 +1,13 @@
 /** The `backup` command. */
 import type { ToolError } from '../../errors.ts';
 import { HOST_FLAGS } from '../../host/flags.ts';
-import { operandDirectory } from '../../input/operand.ts';
 import type { CommandCall } from '../../ui/command.ts';
 import type { Flags } from '../../ui/flags.ts';
 import { type CommandSteps, defineOperation } from '../../ui/operation.ts';
 import { writeNotice, writeReport } from '../../ui/output.ts';
-import { formatOrMetrics, METRICS_FLAGS, metricsText } from '../../ui/print/metrics.ts';
+import { METRICS_FLAGS } from '../../ui/print/metrics.ts';
 import { CONNECTION_FLAGS } from '../../ui/shared-flags.ts';
+import { runWithMetrics } from '../../ui/metrics-job.ts';
 import type { BackupOptions, BackupResult } from './backup.ts';
 import { backupGauges, backupText } from './print.ts';
 import { RETENTION_FLAGS } from './retention-flags.ts';
@@ -76,29 +76,19 @@ async function run(
   call: CommandCall<typeof FLAGS>,
   { perform, print }: CommandSteps<BackupOptions, BackupResult>,
 ): Promise<void> {
-  const { output, quiet } = call.flags;
-  const format = formatOrMetrics(call);
-  const file = output === undefined ? undefined : await import('../../output/metrics-file.ts');
-  file?.assertMetricsPath(output!, []);
-  const context = await call.context();
-  const writeMetrics = async (result: BackupResult | undefined): Promise<void> => {
-    const text = await metricsText(backupGauges(result), operandDirectory(call.operands[0]!));
-    if (file) file.writeMetricsFile(output!, text, context);
-    else if (format === 'prometheus') writeReport(text);
-  };
-
+  const { output, quiet, 'write-out': format } = call.flags;
   let failure: ToolError | undefined;
-  const result = await perform({ onFailure: (error) => (failure = error) }).catch(async (error: unknown) => {
-    try {
-      await writeMetrics(undefined);
-    } catch (metricsError) {
-      context.log.warn({ error: metricsError }, 'cannot write the metrics');
-    }
-    throw error;
+  await runWithMetrics<BackupResult>(call, {
+    inputs: [],
+    async run() {
+      const result = await perform({ onFailure: (error) => (failure = error) });
+      for (const warning of result.warnings) writeNotice(`Warning: ${warning}`);
+      if (format !== 'prometheus') print(result);
+      else if (output !== undefined && !quiet) writeReport(backupText(result));
+      return result;
+    },
+    gauges: backupGauges,
+    failureGauges: () => backupGauges(undefined),
   });
-  for (const warning of result.warnings) writeNotice(`Warning: ${warning}`);
-  if (format !== 'prometheus') print(result);
-  else if (file && !quiet) writeReport(backupText(result));
-  await writeMetrics(result);
   if (failure) throw failure;
 }

@@ -16,17 +16,24 @@ const FILES_MAX = 2000;
 const ENTRIES_MAX = 10 * FILES_MAX;
 const OVER_LIMIT = `the limit is ${FILES_MAX} files and ${humanizeBytes(INCLUDED_BYTES_MAX)}`;
 
-export interface Inclusion {
+/** A path that could not be included. */
+export interface LeftOutPath {
+  /** Its path on the host. */
+  path: string;
+  /** Why it is not stored. */
+  reason: string;
+}
+
+interface Inclusion {
   files: IncludedFiles;
-  /** The paths that are not among them, each with its reason. */
-  leftOut: Array<{ path: string; reason: string }>;
+  leftOut: LeftOutPath[];
 }
 
 /** Reads files and folders, and follows their links. Each is named by its path on the host. Throws `usage` for an empty path. */
 export function readIncludedFiles(paths: readonly string[], root: Root): Inclusion {
   // An unset variable must not select the working directory.
   if (paths.includes('')) throw new UsageError('usage', 'the path to include is empty');
-  const leftOut: Inclusion['leftOut'] = [];
+  const leftOut: LeftOutPath[] = [];
   const sizes = new Map(paths.flatMap((path) => [...findFiles(resolve(path), leftOut)]));
   const files = new Map<string, Uint8Array>();
   const names = new EntryNames();
@@ -49,7 +56,7 @@ export function readIncludedFiles(paths: readonly string[], root: Root): Inclusi
 }
 
 /** Returns the size of each file at or below `start`. */
-function findFiles(start: string, leftOut: Inclusion['leftOut']): Map<string, number> {
+function findFiles(start: string, leftOut: LeftOutPath[]): Map<string, number> {
   const sizes = new Map<string, number>();
   const countBefore = leftOut.length;
   const queue = [{ path: start, parents: [] as string[] }];
@@ -75,7 +82,7 @@ function findFiles(start: string, leftOut: Inclusion['leftOut']): Map<string, nu
   return sizes;
 }
 
-function noteFailure(path: string, leftOut: Inclusion['leftOut'], run: () => void): void {
+function noteFailure(path: string, leftOut: LeftOutPath[], run: () => void): void {
   try {
     run();
   } catch (error) {

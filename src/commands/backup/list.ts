@@ -53,7 +53,7 @@ export interface ListedSeries {
   /** The backups, the oldest first. */
   backups: ListedSeriesBackup[];
   /** The newest good or incomplete backup that is not dated in the future. */
-  newest: ListedSeriesBackup | null;
+  newestBackup: ListedSeriesBackup | null;
 }
 
 /** The result of `backupLs`. */
@@ -64,13 +64,13 @@ export interface BackupLsResult {
   checkedAt: string;
   /** The series, in the order of their first backups. */
   series: ListedSeries[];
-  /** The newest of the `newest` backups of all series. */
-  newest: ListedSeriesBackup | null;
+  /** The newest such backup of all series. */
+  newestBackup: ListedSeriesBackup | null;
   /** Number of entries that `backup` has not named. */
   otherCount: number;
   /** The option `maxAge`. */
   maxAgeMs: number | null;
-  /** Whether `newest` is absent or older than that. */
+  /** Whether `newestBackup` is absent or older than that. */
   tooOld: boolean;
   /** Silent series, falls, failed runs and times in the future. */
   warnings: string[];
@@ -114,11 +114,11 @@ export async function backupLs(
       const count = plural(stored.length - past.length, 'backup');
       warnings.push(`${describeSeries(first)} has ${count} with a time in the future: check the clocks`);
     }
-    const newest = backups[past.findLastIndex(isUsable)] ?? null;
-    return { clusterId: formatId(first.clusterId), source: first.source ?? null, backups, newest };
+    const newestBackup = backups[past.findLastIndex(isUsable)] ?? null;
+    return { clusterId: formatId(first.clusterId), source: first.source ?? null, backups, newestBackup };
   });
   const [newest = null] = series
-    .flatMap((one) => one.newest ?? [])
+    .flatMap((one) => one.newestBackup ?? [])
     .sort((a, b) => Date.parse(b.takenAt) - Date.parse(a.takenAt));
   if (maxAgeMs !== undefined) {
     const usable = selected.filter(isUsable).map(({ name }) => name);
@@ -128,7 +128,7 @@ export async function backupLs(
     destination,
     checkedAt: new Date(nowMs).toISOString(),
     series,
-    newest,
+    newestBackup: newest,
     otherCount: entries.length - named.length,
     maxAgeMs: maxAgeMs ?? null,
     tooOld: maxAgeMs !== undefined && (!newest || nowMs - Date.parse(newest.takenAt) > maxAgeMs),

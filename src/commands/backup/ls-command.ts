@@ -1,11 +1,11 @@
 /** The `backup ls` command. */
 import { ToolError } from '../../errors.ts';
-import { operandDirectory } from '../../input/operand.ts';
 import type { CommandCall } from '../../ui/command.ts';
 import { type Flags, flagText } from '../../ui/flags.ts';
 import { type CommandSteps, defineOperation } from '../../ui/operation.ts';
-import { writeNotice, writeReport } from '../../ui/output.ts';
-import { formatOrMetrics, METRICS_FLAGS, metricsText } from '../../ui/print/metrics.ts';
+import { writeNotice } from '../../ui/output.ts';
+import { METRICS_FLAGS } from '../../ui/print/metrics.ts';
+import { runWithMetrics } from '../../ui/metrics-job.ts';
 import type { BackupLsOptions, BackupLsResult } from './list.ts';
 import { listEntries, listGauges, listText } from './print-list.ts';
 import { RETENTION_FLAGS } from './retention-flags.ts';
@@ -50,28 +50,20 @@ async function run(
   call: CommandCall<typeof FLAGS>,
   { perform, print }: CommandSteps<BackupLsOptions, BackupLsResult>,
 ): Promise<void> {
-  const { output } = call.flags;
-  const format = formatOrMetrics(call);
-  const file = output === undefined ? undefined : await import('../../output/metrics-file.ts');
-  file?.assertMetricsPath(output!, []);
-  const context = await call.context();
-  const writeMetrics = async (result: BackupLsResult | undefined): Promise<void> => {
-    const text = await metricsText(
-      listGauges(result, call.flags['max-age']),
-      operandDirectory(call.operands[0]!),
-    );
-    if (file) file.writeMetricsFile(output!, text, context);
-    else if (format === 'prometheus') writeReport(text);
-  };
-  const result = await perform().catch(async (error: unknown) => {
-    await writeMetrics(undefined);
-    throw error;
+  const { 'max-age': maxAgeMs, 'write-out': format } = call.flags;
+  const result = await runWithMetrics<BackupLsResult>(call, {
+    inputs: [],
+    async run() {
+      const listed = await perform();
+      if (format !== 'prometheus') print(listed);
+      for (const warning of listed.warnings) writeNotice(`Warning: ${warning}`);
+      return listed;
+    },
+    gauges: (listed) => listGauges(listed, maxAgeMs),
+    failureGauges: () => listGauges(undefined, maxAgeMs),
   });
-  if (format !== 'prometheus') print(result);
-  for (const warning of result.warnings) writeNotice(`Warning: ${warning}`);
-  await writeMetrics(result);
   if (!result.tooOld) return;
-  const { destination, newest } = result;
+  const { destination, newestBackup: newest } = result;
   const message = newest
     ? `the newest backup in ${destination} was taken at ${newest.takenAt}, earlier than ${flagText('max-age')} allows`
     : `${destination} has no usable backup`;

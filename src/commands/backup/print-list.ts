@@ -4,7 +4,7 @@ import { escapeControls } from '../../base/text/go-text.ts';
 import { humanizeBytes, plural } from '../../base/text/humanize.ts';
 import { argument, sh } from '../../base/text/shell.ts';
 import { BACKUP_MARKS } from '../../input/backup-name.ts';
-import type { Gauge, GaugeSample } from '../../ui/print/metrics.ts';
+import { type Gauge, type GaugeSample, toSeconds } from '../../ui/print/metrics.ts';
 import { stepLines } from '../../ui/print/text.ts';
 import { type ReportEntry, toEntry } from '../../ui/report-entry.ts';
 import type { BackupLsResult, ListedSeries, ListedSeriesBackup } from './list.ts';
@@ -80,11 +80,9 @@ export const listEntries = ({ series }: BackupLsResult): ReportEntry[] =>
     backups.map((backup) => toEntry({ clusterId, source, ...backup })),
   );
 
-const toSeconds = (time: string | undefined): number => (time ? Math.floor(Date.parse(time) / 1000) : 0);
-
 /** `result` is undefined if the destination cannot be listed. The label `check` keeps the samples apart from those of `verify`. */
 export function listGauges(result: BackupLsResult | undefined, maxAgeMs: number | undefined): Gauge[] {
-  const { series = [], newest } = result ?? {};
+  const { series = [], newestBackup: newest } = result ?? {};
   const backups = series.flatMap((one) => one.backups);
   const one = (value: number | boolean | null | undefined, labels = {}): GaugeSample[] =>
     value === undefined || value === null ? [] : [[{ check: 'ls', ...labels }, Number(value)]];
@@ -99,15 +97,15 @@ export function listGauges(result: BackupLsResult | undefined, maxAgeMs: number 
     [
       'etcdkit_backup_newest_good_timestamp_seconds',
       'Time of the newest good backup, or 0.',
-      one(toSeconds(newest?.takenAt)),
+      one(toSeconds(newest?.takenAt ?? null)),
     ],
     ['etcdkit_backup_newest_good_size_bytes', 'Size of the newest good backup.', one(newest?.sizeBytes)],
     ['etcdkit_backup_newest_good_revision', 'Revision of the newest good backup.', one(newest?.revision)],
     [
       'etcdkit_backup_series_newest_timestamp_seconds',
       'Time of the newest good backup of each cluster and source, or 0.',
-      series.flatMap(({ clusterId: cluster, source, newest: own }) =>
-        source === null ? [] : one(toSeconds(own?.takenAt), { cluster, source }),
+      series.flatMap(({ clusterId: cluster, source, newestBackup: own }) =>
+        source === null ? [] : one(toSeconds(own?.takenAt ?? null), { cluster, source }),
       ),
     ],
     ['etcdkit_backup_max_age_seconds', 'Value of --max-age.', one(maxAgeMs && maxAgeMs / 1000)],

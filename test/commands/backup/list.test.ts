@@ -43,7 +43,7 @@ for (const flag of ['--keep', '--keep-daily', '--keep-weekly', '--keep-monthly']
 test('lists a bucket with one request', async (t) => {
   const stub = await S3Stub.start(t);
   stub.objects.set(`etcd/${daysAgo(1)}`, Buffer.alloc(600));
-  assert.equal((await backupLs('s3://bucket/etcd')).newest?.sizeBytes, 600);
+  assert.equal((await backupLs('s3://bucket/etcd')).newestBackup?.sizeBytes, 600);
   assert.equal(stub.requests.length, 1);
 });
 

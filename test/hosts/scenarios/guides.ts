@@ -37,14 +37,9 @@ export const nightlyBackup: Scenario = {
     await h1.run('systemctl is-active etcdkit-backup.timer');
     await h1.run('gunzip -c /var/backups/etcd/*.gz | grep -qaF /rig/0/50');
     await h1.run('systemctl disable --now etcdkit-backup.timer');
-    for (const job of ['list', 'drill']) {
-      await h1.run(
-        `cp etcdkit-${VERSION}-${PLATFORM}/packaging/nightly/etcdkit-${job}.* /etc/systemd/system/`,
-      );
-      await h1.run(`systemctl enable --now etcdkit-${job}.timer`);
-      await h1.run(`systemctl start etcdkit-${job}.service`);
-      await h1.run(`systemctl disable --now etcdkit-${job}.timer`);
-    }
+    await follow(operator, h1, 'backupAlert', `etcdkit-${VERSION}-${PLATFORM}`);
+    await follow(operator, h1, 'weeklyDrill', `etcdkit-${VERSION}-${PLATFORM}`);
+    await h1.run('systemctl disable --now etcdkit-list.timer etcdkit-drill.timer');
     await follow(operator, h1, 'findCause');
   },
 };
