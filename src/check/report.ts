@@ -39,6 +39,17 @@ export interface StartReport {
   /** Starting point, such as `the snapshot at 21`. */
   from?: string;
   obstacle?: string;
+  /** Present if only some servers of this version start. */
+  needs?: StartCondition;
+}
+
+export interface StartCondition {
+  /** The first patch release that starts, such as `3.7.4`. */
+  release: string;
+  /** A flag that it needs as well, with its value. */
+  setting?: string;
+  /** The reason why the other servers do not start. */
+  obstacle: string;
 }
 
 /** Statistics of an input. A value is absent if it was not read, or if damage makes it unknown. */

@@ -5,7 +5,13 @@ import { formatId } from '../format/ids.ts';
 import type { AlarmMember } from '../format/proto/rpcpb.ts';
 import { type MemberState, buildMemberState, snapAt, startIndex } from '../datadir/member-state.ts';
 import { hasPlaceholderMember, isOwnerRemoved } from '../datadir/membership.ts';
-import { isNewer, obstaclesAsIs, obstaclesInDatabase } from '../datadir/upgrade.ts';
+import {
+  isNewer,
+  type Obstacle,
+  obstaclesAsIs,
+  obstaclesInDatabase,
+  V2_CHECK_SKIP,
+} from '../datadir/upgrade.ts';
 import type { WalScan } from '../datadir/wal-scan.ts';
 import { REPLAY_RULES } from '../store/apply/replay-rules.ts';
 import { type SchemaState, schemaVersionOf } from '../store/schema/state.ts';
@@ -20,7 +26,7 @@ import {
 import { isRestoredByOldEtcdctl } from './agreement/position.ts';
 import { faultOfAlarm } from './agreement/remaining.ts';
 import { decodeV3Request } from './agreement/writes.ts';
-import type { StartReport, VerifyReport } from './report.ts';
+import type { StartCondition, StartReport, VerifyReport } from './report.ts';
 
 type Found = (code: ErrorCode, severity: Severity, message: string, file?: string, hint?: string) => void;
 
@@ -60,16 +66,21 @@ export async function judgeStart(
   const starts = VERSIONS.map((version): StartReport => {
     const start = startIndex(version, member);
     if (typeof start === 'string') return { version, obstacle: start };
+    const judged = judgeState(version, start, member, version === writer);
     const obstacle =
       obstacleInReceived(version, received.get(start)) ??
       misnamedSegment(start, scan) ??
       foreignSnapshot(start, member, scan) ??
-      obstacleTo(version, start, member) ??
+      judged.obstacle ??
       (version === writer
         ? undefined
         : fatalAlarm(version, Math.max(start, state.consistentIndex ?? 0), scan));
     if (obstacle !== undefined) return { version, obstacle };
-    return { version, from: start === 0 ? 'the beginning of the WAL' : `the snapshot at ${start}` };
+    return {
+      version,
+      from: start === 0 ? 'the beginning of the WAL' : `the snapshot at ${start}`,
+      ...(judged.needs && { needs: judged.needs }),
+    };
   }).filter(({ version, obstacle }) => obstacle !== undefined || !dependsOnPeers(version, state));
   const own = starts.find(({ version }) => version === writer) ?? starts.at(-1)!;
   const [receivedIndex, installed] =
@@ -176,10 +187,26 @@ export function newestWriterVersion({
     .at(-1);
 }
 
-/** Returns the reason why a server cannot start from the snapshot at index `start`, if there is one. */
-function obstacleTo(version: Version, start: number, member: MemberState): string | undefined {
-  if (!isSupportedVersion(version)) return obstacleTo34(start, member);
-  return obstaclesAsIs(parseVersion(version)!, member).find(({ severity }) => severity === 'fatal')?.message;
+/** Returns the reason why no server of a version can start from the snapshot at `start`, or else what it needs. */
+function judgeState(
+  version: Version,
+  start: number,
+  member: MemberState,
+  isWriter: boolean,
+): { obstacle?: string | undefined; needs?: StartCondition } {
+  if (!isSupportedVersion(version)) return { obstacle: obstacleTo34(start, member) };
+  const listFatal = (skipsV2Check: boolean): Obstacle[] =>
+    obstaclesAsIs(parseVersion(version)!, member, { skipsV2Check }).filter(
+      ({ severity }) => severity === 'fatal',
+    );
+  const [first] = listFatal(false);
+  if (!first) return {};
+  // A server that has written beside v2 data has run without the check.
+  const lasting = listFatal(isWriter).find(({ liftedIn }) => liftedIn === undefined);
+  if (lasting) return { obstacle: lasting.message };
+  if (first.liftedIn) return { needs: { release: first.liftedIn, obstacle: first.message } };
+  const { flag, value, since } = V2_CHECK_SKIP;
+  return { needs: { release: since, setting: `--${flag}=${value}`, obstacle: first.message } };
 }
 
 /**

@@ -6,8 +6,8 @@
  * - the v2 store of the .snap file that it starts from (up to 3.5);
  * - the WAL entries after that snapshot, which it replays even if the database has already applied them.
  *
- * 3.7 also cannot read the v2 requests that 3.4 and 3.5 wrote. A snapshot at the last applied entry makes servers skip
- * all such entries. Source: etcd v3.5 server/etcdserver/server.go, v3.6 and v3.7 bootstrap.go,
+ * Before 3.7.4, 3.7 also cannot read the v2 requests that 3.4 and 3.5 wrote. A snapshot at the last applied entry makes
+ * servers skip all such entries. Source: etcd v3.5 server/etcdserver/server.go, v3.6 and v3.7 bootstrap.go,
  * api/membership/cluster.go.
  */
 import { isUtf8 } from 'node:buffer';
@@ -19,6 +19,7 @@ import {
   compareMinor,
   formatFull,
   formatMinor,
+  isEarlierPatch,
   type MinorVersion,
   parseVersion,
   TRAITS,
@@ -57,18 +58,37 @@ export type ObstacleKind =
 
 export interface Obstacle {
   kind: ObstacleKind;
-  /** `fatal`: the server exits or never serves. `lossy`: it starts, but some data is lost or wrong. */
-  severity: Exclude<Severity, 'note'>;
+  /**
+   * `fatal`: the server exits or never serves. `lossy`: it starts, but some data is lost or wrong. `note`: a setting
+   * accepts the loss.
+   */
+  severity: Severity;
   message: string;
   /** Index of the WAL entry concerned, if any. */
   index?: number;
+  /** First patch release of the target that starts anyway, such as `3.7.4`. */
+  liftedIn?: string;
 }
 
 const UTF8_SINCE = parseVersion(VERSIONS.find((version) => TRAITS[version].requiresUtf8)!)!;
 /** The first etcd version that supports the version test request, which only etcd's own tests write. */
 const VERSION_TEST_SINCE = parseVersion('3.6')!;
 
+/** The first release that skips the v2 requests which etcd writes itself. Source: etcd v3.7.4 server/internal/legacyv2. */
+const SKIPS_V2_REQUESTS_SINCE = '3.7.4';
+/** The setting with which etcd 3.6 starts on v2 data. Source: `AssertNoV2StoreContent` in etcd v3.6.13. */
+export const V2_CHECK_SKIP = {
+  flag: 'v2-deprecation',
+  value: 'write-only-skip-check',
+  since: '3.6.13',
+} as const;
+
+/** The release and the settings of the server that is to start. */
 export interface UpgradeLimits {
+  /** The full release, such as `3.7.1`. Without it, an obstacle of any patch release counts. */
+  release?: string | undefined;
+  /** Whether the server has the setting {@link V2_CHECK_SKIP}. */
+  skipsV2Check?: boolean | undefined;
   /** Value of `--max-learners`. Defaults to the cluster's number of learners, and at least 1. */
   learnersMax?: number | undefined;
 }
@@ -87,9 +107,14 @@ export function obstaclesTo(
   const obstacles = traitsOf(target).usesV2Store
     ? obstaclesToV2Store(target, start, member)
     : obstaclesToBuckets(target, start, member, limits);
-  return [...obstacles, newerEntry(target, start, member), markedMembers(target, start, member)].filter(
-    (obstacle) => obstacle !== undefined,
-  );
+  return [...obstacles, newerEntry(target, start, member), markedMembers(target, start, member)]
+    .filter((obstacle) => obstacle !== undefined)
+    .filter(({ liftedIn }) => !isLifted(liftedIn, limits.release));
+}
+
+/** Returns whether `release` is known to have a change that came with the patch release `liftedIn`. */
+function isLifted(liftedIn: string | undefined, release: string | undefined): boolean {
+  return liftedIn !== undefined && release !== undefined && !isEarlierPatch(release, liftedIn);
 }
 
 /** etcd 3.5 ignores a mark in the database, but 3.6 copies it to the .snap file. */
@@ -244,7 +269,7 @@ function obstaclesToBuckets(
   return [
     newerInBucket(target, schema),
     newerInLog(target, start, log.events),
-    v2Content(snap, readsSnap),
+    v2Content(snap, readsSnap, limits),
     customRequests(start, log),
     readsSnap ? undefined : v2Requests(target, start, log),
     nonUtf8Name(schema, target),
@@ -270,15 +295,23 @@ function newerInLog(
  * Returns an obstacle if the .snap file holds data of the v2 API. The obstacle is fatal if the server reads the v2
  * store (`isRead`). etcd 3.7 ignores the v2 store, and 3.6 its hidden keys, but the data becomes inaccessible.
  */
-function v2Content(snap: Snap | undefined, isRead: boolean): Obstacle | undefined {
+function v2Content(
+  snap: Snap | undefined,
+  isRead: boolean,
+  { release, skipsV2Check }: UpgradeLimits,
+): Obstacle | undefined {
   const [visible] = snap?.store?.customPaths ?? [];
   const path = visible ?? snap?.store?.examplePath;
   if (path === undefined) return undefined;
-  return {
-    kind: 'v2-content',
-    severity: isRead && visible ? 'fatal' : 'lossy',
-    message: `${snap!.name} holds data of the v2 API (${path}), which no etcd since 3.6 serves`,
-  };
+  const kind = 'v2-content';
+  const severity = isRead && visible ? 'fatal' : 'lossy';
+  const message = `${snap!.name} holds data of the v2 API (${path}), which no etcd since 3.6 serves`;
+  if (!skipsV2Check) return { kind, severity, message };
+  const { flag, value, since } = V2_CHECK_SKIP;
+  const accepted = `${message}; with --${flag}=${value}, etcd ${since} and later start without it`;
+  const isTooEarly = isRead && release !== undefined && isEarlierPatch(release, since);
+  if (isTooEarly) return { kind, severity, message: accepted, liftedIn: since };
+  return { kind, severity: 'note', message: accepted };
 }
 
 function customRequests(start: number, { customIndexes, firstCustom }: ClusterLog): Obstacle | undefined {
@@ -288,11 +321,14 @@ function customRequests(start: number, { customIndexes, firstCustom }: ClusterLo
   return { kind: 'v2-content', severity: 'fatal', index, message };
 }
 
-function v2Requests(target: MinorVersion, start: number, { v2Indexes }: ClusterLog): Obstacle | undefined {
-  const index = v2Indexes.findLast((at) => at > start);
+function v2Requests(target: MinorVersion, start: number, log: ClusterLog): Obstacle | undefined {
+  const index = log.v2Indexes.findLast((at) => at > start);
   if (index === undefined) return undefined;
-  const message = `the WAL holds v2 requests up to entry ${index}; etcd ${formatMinor(target)} cannot read them, and replays everything after entry ${start}`;
-  return { kind: 'v2-request', severity: 'fatal', index, message };
+  const hasCustom = log.customIndexes.some((at) => at > start);
+  const releases = hasCustom ? '' : ` before ${SKIPS_V2_REQUESTS_SINCE}`;
+  const message = `the WAL holds v2 requests up to entry ${index}; etcd ${formatMinor(target)}${releases} cannot read them, and replays everything after entry ${start}`;
+  const obstacle: Obstacle = { kind: 'v2-request', severity: 'fatal', index, message };
+  return hasCustom ? obstacle : { ...obstacle, liftedIn: SKIPS_V2_REQUESTS_SINCE };
 }
 
 /**

@@ -145,6 +145,12 @@ export function compareMinor(a: MinorVersion, b: MinorVersion): number {
   return a.major - b.major || a.minor - b.minor;
 }
 
+/** Returns whether a release such as `3.7.1` precedes `first`, a release of the same minor version. */
+export function isEarlierPatch(release: string, first: string): boolean {
+  const readPatch = (text: string): number => Number.parseInt(text.split('.')[2] ?? '0', 10);
+  return readPatch(release) < readPatch(first);
+}
+
 /** Returns the known version whose rules apply to `version`. Beyond the table, that is the oldest or the newest. */
 export function nearestVersion(version: MinorVersion): Version {
   return VERSIONS.find((known) => compareMinor(version, parseVersion(known)!) <= 0) ?? NEWEST_VERSION;

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, test } from 'node:test';
+import type { StartReport } from '../../src/check/report.ts';
 import { verify } from '../../src/check/verify.ts';
 import { internalRaftRequest } from '../../src/format/proto/rpcpb.ts';
 import { v2Request } from '../../src/format/proto/v2pb.ts';
@@ -20,6 +21,9 @@ interface Judged {
   finding: string | undefined;
 }
 
+const describeStart = ({ from, obstacle, needs }: StartReport): string =>
+  needs ? `since ${needs.release}: ${needs.obstacle}` : (from ?? obstacle!);
+
 async function judge(t: Parameters<typeof scratch>[0], spec: MemberSpec, isPurged = false): Promise<Judged> {
   const directory = scratch(t);
   const member = plantMember(directory, spec);
@@ -27,7 +31,7 @@ async function judge(t: Parameters<typeof scratch>[0], spec: MemberSpec, isPurge
   const { starts, findings } = await verify(directory);
   const finding = findings.find(({ code }) => code === 'log.start');
   return {
-    starts: starts.map(({ from, obstacle }) => from ?? obstacle!),
+    starts: starts.map(describeStart),
     finding: finding && `${finding.severity}: ${finding.message}`,
   };
 }
@@ -57,17 +61,20 @@ describe('directories that real etcd wrote', () => {
     ['datadir/datadir-3.5.tar.gz', /cluster version is 3\.5\.0 in .*0015\.snap/, 21, 21, 21],
     ['datadir/datadir-3.6.tar.gz', /3\.6\.0 in .*\.snap/, /3\.6\.0 in .*\.snap/, 21, 21],
     ['datadir/datadir-3.7.tar.gz', /3\.7\.0 in/, /3\.7\.0 in/, /storage version is 3\.7\.0/, 21],
-    ['tail/tail-before-3.5.tar.gz', /3\.5\.0 in entry 4/, 0, 0, /v2 requests up to entry 4/],
+    [
+      'tail/tail-before-3.5.tar.gz',
+      /3\.5\.0 in entry 4/,
+      0,
+      0,
+      /^since 3\.7\.4: .*v2 requests up to entry 4/,
+    ],
     ['tail/tail-before-3.6.tar.gz', 0, /3\.6\.0 in entry 4 .* replays/, 0, 0],
     ['tail/tail-before-3.7.tar.gz', 0, /3\.7\.0 in entry 4/, /storage version is 3\.7\.0/, 0],
   ];
   for (const [path, ...outcomes] of cases) {
     test(path, async () => {
       const { starts } = await verify(unpackSparsely(path));
-      assertStarts(
-        starts.map(({ from, obstacle }) => from ?? obstacle!),
-        outcomes,
-      );
+      assertStarts(starts.map(describeStart), outcomes);
     });
   }
 });
@@ -110,7 +117,7 @@ describe('cluster version entries', () => {
       /cluster version is 3\.5\.0 in entry 15 of the WAL/,
       0,
       0,
-      /v2 requests up to entry 15/,
+      /^since 3\.7\.4: .*v2 requests up to entry 15/,
     ],
     [
       'of 3.4 in a v2 request',
@@ -118,7 +125,7 @@ describe('cluster version entries', () => {
       0,
       0,
       0,
-      /v2 requests up to entry 15/,
+      /^since 3\.7\.4: .*v2 requests up to entry 15/,
     ],
     [
       'are ignored before the snapshot',

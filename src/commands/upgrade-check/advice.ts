@@ -6,7 +6,7 @@ import type { InputPaths } from '../../datadir/paths.ts';
 import type { ObstacleKind } from '../../datadir/upgrade.ts';
 import { TRAITS, type Version } from '../../store/versions.ts';
 import { FIRST_WITHOUT_V2, rebuildStep, snapshotSteps } from '../../check/cluster-rebuild.ts';
-import { type Hint, type Sentence, step } from '../../base/text/step.ts';
+import { type Hint, type Sentence, step, toSteps } from '../../base/text/step.ts';
 import { pathBetween } from './order.ts';
 
 export interface Situation {
@@ -20,8 +20,8 @@ export interface Situation {
   canFix(version: Version): boolean;
 }
 
-/** Returns the remedies for an obstacle. */
-export function adviceOn(kind: ObstacleKind, situation: Situation): Hint {
+/** Returns the remedies for an obstacle. `liftedIn` is the first patch release that starts despite it. */
+export function adviceOn(kind: ObstacleKind, situation: Situation, liftedIn?: string): Hint {
   const { path, from, to, input } = situation;
   if (kind === 'non-utf8-name')
     return 'on etcd 3.6 or older, replace it with a UTF-8 name (etcdctl role delete, etcdctl user delete), then check again';
@@ -29,7 +29,12 @@ export function adviceOn(kind: ObstacleKind, situation: Situation): Hint {
     return step('', sh`${restoreCommand(path)} --target-version ${argument(to)}`);
   if (kind === 'start') return step('', sh`etcdkit verify ${argument(path)}`);
   const isMigratable = TRAITS[from].storesTerm && kind !== 'learners';
-  const ways = [whileItRuns(kind, situation)];
+  const running = whileItRuns(kind, situation);
+  if (liftedIn !== undefined) {
+    const others = toSteps(running).map((way) => ({ ...way, text: `or, ${way.text}` }));
+    return [releaseStep(liftedIn, situation), ...others];
+  }
+  const ways = [running];
   // That fix corrects the member rows for later versions too.
   const versions: Version[] =
     kind === 'membership' || kind === 'marked-removed' ? [to, FIRST_WITHOUT_V2] : [to];
@@ -48,6 +53,14 @@ export function adviceOn(kind: ObstacleKind, situation: Situation): Hint {
   if (kind === 'membership' && !TRAITS[from].usesV2Store)
     ways.push('do not run etcdctl member remove: it can crash every 3.6 member permanently');
   return ways.filter((way) => way !== undefined);
+}
+
+function releaseStep(release: string, { path, walDir }: Situation): Sentence {
+  const log = walDir === undefined ? '' : sh` --wal-dir ${argument(walDir)}`;
+  return step(
+    `upgrade to etcd ${release} or later, and check for the release that you install`,
+    sh`etcdkit upgrade check ${argument(path)}${log} --to ${argument(release)}`,
+  );
 }
 
 function whileItRuns(kind: ObstacleKind, situation: Situation): Sentence | undefined {

@@ -18,7 +18,12 @@ import { currentCluster } from '../../datadir/membership.ts';
 import type { MemberState } from '../../datadir/member-state.ts';
 import type { InputKind } from '../../datadir/paths.ts';
 import { DEFAULT_QUOTA } from '../../datadir/start.ts';
-import { type Obstacle, obstaclesAsIs, obstaclesInDatabase } from '../../datadir/upgrade.ts';
+import {
+  type Obstacle,
+  obstaclesAsIs,
+  obstaclesInDatabase,
+  type UpgradeLimits,
+} from '../../datadir/upgrade.ts';
 import { isProvisional, parseVersion, type Version, VERSIONS } from '../../store/versions.ts';
 import { describeLostFlags } from '../../host/settings/known-flags.ts';
 import { readUpgradeSubject } from '../../host/upgrade-subject.ts';
@@ -58,6 +63,10 @@ export interface TargetServer {
   quotaBytes: number;
   /** The server's `--max-learners`. */
   learnersMax: number;
+  /** Whether a setting lets the server start despite v2 data. */
+  skipsV2Check?: boolean | undefined;
+  /** The full release that is to start, such as `3.7.1`, if it is known. */
+  targetRelease?: string | undefined;
   /** The release that the member runs, such as `3.6.5`, if it is known. */
   release?: string | undefined;
   /** The way to the member, if it is running. */
@@ -122,6 +131,7 @@ export async function upgradeCheck(
     walDir: options.walDir ?? walDir,
     quotaBytes: options.quotaBackendBytes ?? config?.quotaBytes ?? 0,
     learnersMax: options.maxLearners ?? config?.learnersMax ?? 1,
+    skipsV2Check: config?.skipsV2Check,
   };
   const result = await checkUpgrade(path, server, context);
   if (config) {
@@ -156,7 +166,16 @@ const levelObstacle = (path: string): Finding => ({
 /** Checks the files alone. */
 export async function checkUpgrade(
   given: string,
-  { to, walDir, quotaBytes: quota, learnersMax, release, access = {} }: TargetServer,
+  {
+    to,
+    walDir,
+    quotaBytes: quota,
+    learnersMax,
+    skipsV2Check,
+    targetRelease,
+    release,
+    access = {},
+  }: TargetServer,
   context: Context,
 ): Promise<UpgradeCheckResult> {
   using opened = await openInput(given, { walDir }, context);
@@ -192,7 +211,7 @@ export async function checkUpgrade(
   const faults = [...damage, ...(member instanceof ToolError ? [unreadable(member, situation)] : [])];
   const obstacles = [
     ...(isStopped ? [] : judgeOtherFiles(data.starts, whole?.state, situation)),
-    ...judgeFiles(read, situation, learnersMax),
+    ...judgeFiles(read, situation, { learnersMax, skipsV2Check, release: targetRelease }),
     ...lasting,
     ...(older === undefined ? [] : [judgeOlder(older, to)]),
     ...(from && memberCount !== undefined
@@ -258,22 +277,32 @@ function judgeOtherFiles(
 ): Finding[] {
   const obstacle = starts?.find(({ version }) => version === to)?.obstacle;
   if (obstacle === undefined || !state) return [];
-  if (obstaclesAsIs(parseVersion(to)!, state).some(({ severity }) => severity === 'fatal')) return [];
+  if (obstaclesAsIs(parseVersion(to)!, state).some(({ message }) => message === obstacle)) return [];
   const message = `etcd ${to} cannot start: ${obstacle}`;
   const hint = step('', sh`etcdkit verify ${argument(path)}`);
   return [{ code: 'upgrade.start', severity: 'fatal', where: {}, message, ...hinted(hint) }];
 }
 
 /** Returns findings for everything that the target server would reject or misread. */
-function judgeFiles({ schema, member }: UpgradeInput, situation: Situation, learnersMax: number): Finding[] {
+function judgeFiles(
+  { schema, member }: UpgradeInput,
+  situation: Situation,
+  limits: UpgradeLimits,
+): Finding[] {
   const target = parseVersion(situation.to)!;
   const obstacles: Obstacle[] =
     member === undefined || member instanceof ToolError
       ? obstaclesInDatabase(target, schema)
-      : obstaclesAsIs(target, member.state, { learnersMax });
+      : obstaclesAsIs(target, member.state, limits);
   const isMembershipWrong = obstacles.some(({ kind }) => kind === 'membership');
-  return obstacles.map(({ kind, severity, message }) => {
+  return obstacles.map(({ kind, severity, message, liftedIn }) => {
     const cause = kind === 'learners' && isMembershipWrong ? 'membership' : kind;
-    return { code: `upgrade.${kind}`, severity, where: {}, message, ...hinted(adviceOn(cause, situation)) };
+    return {
+      code: `upgrade.${kind}`,
+      severity,
+      where: {},
+      message,
+      ...(severity !== 'note' && hinted(adviceOn(cause, situation, liftedIn))),
+    };
   });
 }

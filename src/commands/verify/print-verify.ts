@@ -9,7 +9,7 @@ import { compareMinor, formatMinor, parseVersion, VERSIONS } from '../../store/v
 import { flagText } from '../../ui/flags.ts';
 import { findingLines, groupFindings } from '../../ui/print/findings.ts';
 import { headLine, labeledLine, memberText, nextStepLines } from '../../ui/print/text.ts';
-import type { VerifiedCluster, VerifiedInput, VerifiedLayer } from './result.ts';
+import type { VerifiedCluster, VerifiedInput, VerifiedLayer, VerifiedStart } from './result.ts';
 import type { OriginJson } from '../../store/schema/origin.ts';
 import type { JudgedText } from '../../ui/print/verdict-colours.ts';
 
@@ -128,6 +128,11 @@ function checkedLines(input: VerifiedInput): string {
   return labeledLine('checked', `${listLayers(true) || 'size'}${match}${rest}`) + uncoveredLine(input);
 }
 
+function describeServer({ etcdVersion, releaseMin, setting }: VerifiedStart): string {
+  if (releaseMin === null) return etcdVersion;
+  return `${releaseMin} or later${setting === null ? '' : ` with ${setting}`}`;
+}
+
 function startLines({ starts, facts }: VerifiedInput): string {
   // etcd supports the version of the data and the next one. Others are offered only if that version cannot start.
   const own = starts.findIndex(
@@ -139,7 +144,7 @@ function startLines({ starts, facts }: VerifiedInput): string {
   const [able, unable] = [true, false].map((canStart) =>
     offered
       .filter(({ obstacle }) => (obstacle === null) === canStart)
-      .map(({ etcdVersion }) => etcdVersion)
+      .map(describeServer)
       .join(', '),
   );
   if (able) return labeledLine('starts', `with etcd ${able}${unable && `; not with ${unable}`}`);
@@ -191,13 +196,14 @@ function accountLines(input: VerifiedInput): string {
     labeledLine('bytes', `${parts.join(' + ')} = ${withCommas(contentBytes)}`),
     comparedLine(input),
     uncoveredLine(input),
-    ...starts.map(({ etcdVersion, from, obstacle }) =>
-      labeledLine(
-        `etcd ${etcdVersion}`,
-        obstacle === null ? `can start, from ${from}` : `cannot start: ${obstacle}`,
-      ),
-    ),
+    ...starts.map((start) => labeledLine(`etcd ${start.etcdVersion}`, describeStart(start))),
   ].join('');
+}
+
+function describeStart(start: VerifiedStart): string {
+  if (start.obstacle !== null) return `cannot start: ${start.obstacle}`;
+  const condition = start.releaseMin === null ? '' : ` (${describeServer(start)})`;
+  return `can start, from ${start.from}${condition}`;
 }
 
 function describeCluster({ endpoint, same, reason, revision, behindCount: behind }: VerifiedCluster): string {

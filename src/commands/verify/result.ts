@@ -185,6 +185,10 @@ export interface VerifiedStart {
   from: string | null;
   /** The reason why it cannot start. */
   obstacle: string | null;
+  /** The first patch release that can start, such as `3.7.4`, if earlier ones cannot. */
+  releaseMin: string | null;
+  /** A flag that the start needs, with its value. */
+  setting: string | null;
 }
 
 /** The relation of an input to a running cluster. */
@@ -233,10 +237,12 @@ export function toVerifiedInput(report: VerifyReport, backup: CheckedBackup): Ve
     facts: listFacts(report),
     alarms: report.facts.alarms ?? [],
     warnings: listVerifyWarnings(report),
-    starts: report.starts.map(({ version, from = null, obstacle = null }) => ({
+    starts: report.starts.map(({ version, from = null, obstacle = null, needs }) => ({
       etcdVersion: version,
       from,
       obstacle,
+      releaseMin: needs?.release ?? null,
+      setting: needs?.setting ?? null,
     })),
     origin: originJson(origin),
     includedPaths: report.includedNames ?? [],

@@ -7,6 +7,7 @@ import { isSupportedVersion, type Version } from '../../store/versions.ts';
 import { ConfigFileError, readConfigFileLeniently, type Setting } from './config-file.ts';
 import { hasEffect } from './effect.ts';
 import { isServeFlag, SERVE_FLAGS, type ServeFlag, variableOf } from './flags.ts';
+import { V2_CHECK_SKIP } from '../../datadir/upgrade.ts';
 import { FLAG_RULES, gateNamesIn, gatesOf, isKnownTo, settingIn } from './known-flags.ts';
 import { launchErrorsOf, parseGoInteger } from './launch-errors.ts';
 import { type EtcdSettings, parseGoBoolean } from './launch.ts';
@@ -16,6 +17,8 @@ export interface ConfigVerdict {
   /** Quota in bytes, or undefined if it is not set. */
   quotaBytes: number | undefined;
   learnersMax: number | undefined;
+  /** Whether a setting lets etcd start despite v2 data. */
+  skipsV2Check: boolean;
 }
 
 type Settings = ReadonlyMap<ServeFlag, Setting>;
@@ -81,7 +84,12 @@ export function judgeSettings(given: EtcdSettings, to: Version, file: string): C
     const number = parseGoInteger(text ?? '');
     return Number.isNaN(number) ? undefined : number;
   };
-  return { findings, quotaBytes: numberOf('quota-backend-bytes'), learnersMax: numberOf('max-learners') };
+  return {
+    findings,
+    quotaBytes: numberOf('quota-backend-bytes'),
+    learnersMax: numberOf('max-learners'),
+    skipsV2Check: settings.get(V2_CHECK_SKIP.flag)?.text === V2_CHECK_SKIP.value,
+  };
 }
 
 /** Turns a key, or keys with their values, from a configuration file into flags or variables. */
