@@ -114,8 +114,9 @@ function isObject({ key, value }: Omit<StoredObject, 'revision'>): boolean {
   return knownPrefixOf(key) !== undefined || latin1(value.subarray(0, 4)) === 'k8s\0';
 }
 
-/** Returns a phrase such as `v1.33.2 on 3 nodes and v1.32.6 on 1 node`. */
+/** Returns the only version, or a phrase such as `v1.33.2 on 3 nodes and v1.32.6 on 1 node`. */
 export function describeNodeVersions(versions: readonly NodeVersion[]): string {
+  if (versions.length === 1) return versions[0]!.kubeletVersion;
   const phrases = versions
     .slice(0, ITEMS_SHOWN)
     .map(({ kubeletVersion, nodeCount }) => `${kubeletVersion} on ${plural(nodeCount, 'node')}`);

@@ -40,7 +40,7 @@ export function verifyText(input: VerifiedInput, { isVerbose }: { isVerbose: boo
   const head = [
     headLine(path, input.verdictText),
     isRead ? summaryLine(input) : '',
-    kubernetesLines(input),
+    kubernetesLine(input),
     origin ? originLine(origin, { isVerbose }) : '',
     cluster && (isVerbose || !isPlainMatch(input)) ? labeledLine('cluster', describeCluster(cluster)) : '',
   ].join('');
@@ -71,7 +71,9 @@ function versionOf({ clusterVersion, storageVersion }: VerifiedInput['facts']): 
   return versions.sort(compareMinor).map(formatMinor).at(-1);
 }
 
-function summaryLine({ kind, facts, contentBytes, findings, includedPaths }: VerifiedInput): string {
+function summaryLine(input: VerifiedInput): string {
+  const { kind, facts, contentBytes, findings, includedPaths, kubernetes, damageCount } = input;
+  const nodeVersions = damageCount === 0 ? (kubernetes?.nodeVersions ?? []) : [];
   const { memberCount, memberId, keyCount, revision } = facts;
   const version = versionOf(facts);
   // The figures are those of the database, and etcd applies the rest at its start.
@@ -86,6 +88,7 @@ function summaryLine({ kind, facts, contentBytes, findings, includedPaths }: Ver
       `revision ${revision ?? 'unknown'}${laterCount > 0 ? ` (${plural(laterCount, 'later entry', 'later entries')} in the WAL)` : ''}`,
     humanizeBytes(contentBytes),
     includedPaths.length > 0 && plural(includedPaths.length, 'included file'),
+    nodeVersions.length > 0 && `Kubernetes ${describeNodeVersions(nodeVersions)}`,
   ];
   // A backup that was cut off looks like a database.
   const isCut = findings.some(({ code }) => code === 'backup.size');
@@ -94,19 +97,14 @@ function summaryLine({ kind, facts, contentBytes, findings, includedPaths }: Ver
 }
 
 /** The damage names the keys that are unusable. */
-function kubernetesLines({ kubernetes, damageCount }: VerifiedInput): string {
+function kubernetesLine({ kubernetes, damageCount }: VerifiedInput): string {
   if (!kubernetes || damageCount > 0) return '';
-  const { lastWriteAt, encryptionKeys, nodeVersions } = kubernetes;
+  const { lastWriteAt, encryptionKeys } = kubernetes;
   const parts = [
     ...(lastWriteAt === null ? [] : [`last write ~${timeText(lastWriteAt)}`]),
     ...(encryptionKeys.length === 0 ? [] : [`needs ${describeKeys(encryptionKeys)}`]),
   ];
-  return [
-    parts.length === 0 ? '' : labeledLine('k8s', parts.join('; ')),
-    nodeVersions.length === 0
-      ? ''
-      : labeledLine('version', `Kubernetes ${describeNodeVersions(nodeVersions)}`),
-  ].join('');
+  return parts.length === 0 ? '' : labeledLine('k8s', parts.join('; '));
 }
 
 /** Returns whether the comparison with the cluster is as expected, so that it needs no line of its own. */
