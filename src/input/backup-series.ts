@@ -73,6 +73,20 @@ export function describeFall({ before, after }: Fall<BackupName>): string {
     : `the key count fell from ${before.keyCount} to ${after.keyCount}`;
 }
 
+/** Returns whether two jobs have stored backups with one cluster id. The names cannot show whether the cluster is the same. */
+export function areOfTwoSources(a: SeriesId, b: SeriesId): boolean {
+  const areKnown = a.source !== undefined && b.source !== undefined;
+  return areKnown && a.clusterId === b.clusterId && a.source !== b.source;
+}
+
+function describeDifference({ before, after }: Fall<NamedBackup>): string {
+  const difference =
+    after.revision < before.revision
+      ? `revision ${before.revision}, but a later backup from source ${after.source} has ${after.revision}`
+      : `${before.keyCount} keys, but a later backup from source ${after.source} has ${after.keyCount}`;
+  return `${before.path} has ${difference}: two clusters have the same id, or data is lost`;
+}
+
 /**
  * Returns a sentence if the names show that an older backup has data which the newest one, at `path`, lacks. All sources
  * count, because a restored cluster may have a new one.
@@ -84,7 +98,9 @@ export function doubtAboutNewest(path: string, all: ReadonlyArray<{ path: string
   const own = named.filter(
     ({ clusterId, timeMs }) => clusterId === newest.clusterId && timeMs <= newest.timeMs,
   );
-  const fall = findFalls(own).at(-1);
+  const ofSource = own.filter((backup) => !areOfTwoSources(backup, newest));
+  const fall = findFalls(ofSource).at(-1) ?? findFalls(own).at(-1);
+  if (fall && areOfTwoSources(fall.before, fall.after)) return describeDifference(fall);
   if (fall) return `${describeFall(fall)}: ${fall.before.path} may have more data`;
   const other = named.findLast(({ clusterId }) => clusterId !== newest.clusterId);
   if (!other || other.revision <= newest.revision || own.some(({ timeMs }) => timeMs <= other.timeMs))

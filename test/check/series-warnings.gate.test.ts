@@ -60,6 +60,11 @@ test('sees a fall to the first backup of a new series', async (t) => {
   assert.equal((await verify(folderOf(t, [1n, 'a', 9, 25], [2n, 'a', 3, 1]))).advanced, false);
 });
 
+test('does not call a lower revision than that of another source a fall', async (t) => {
+  const { warnings } = await verify(folderOf(t, [1n, 'a', 9, 25], [1n, 'b', 3, 1]));
+  assert.match(warnings.join('\n'), /^the revision is lower than that of another source.* has 3, .* has 9$/);
+});
+
 test('counts an incomplete backup as good, with a warning', async (t) => {
   const folder = folderOf(t, [1n, 'a', 2, 30], [1n, 'a', 3, 1, 'incomplete']);
   const { verdict, newestGood, warnings } = await verify(folder, { maxAge });

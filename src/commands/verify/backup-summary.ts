@@ -15,7 +15,7 @@ import {
 import { nameWithoutTime, parseGardenerName, timeInName, zoneUncertaintyMs } from '../../input/layouts.ts';
 import { statInput } from '../../input/operand.ts';
 import { parseBackupName } from '../../input/backup-name.ts';
-import { describeSeries } from '../../input/backup-series.ts';
+import { areOfTwoSources, describeSeries } from '../../input/backup-series.ts';
 import { BACKUP_STATES, type BackupState } from './states.ts';
 
 export interface CheckedBackup {
@@ -159,7 +159,12 @@ export function listWarnings(summary: BackupSummary): string[] {
     );
   if (hasAdvanced !== false || !newestGood || !previousGood) return [...warnings, ...doubts];
   const hasFallen = newestGood.revision! < previousGood.revision!;
-  const change = hasFallen ? 'fell, as after a wipe or a restore' : 'did not advance';
+  const [newer, older] = [newestGood, previousGood].map(({ path }) => parseBackupName(basename(path)));
+  const mayBeTwoClusters = newer && older && areOfTwoSources(newer, older);
+  const fall = mayBeTwoClusters
+    ? 'is lower than that of another source, as in another cluster or after a wipe'
+    : 'fell, as after a wipe or a restore';
+  const change = hasFallen ? fall : 'did not advance';
   return [
     ...warnings,
     `the revision ${change}: ${newestGood.path} has ${newestGood.revision}, and the previous backup ${previousGood.path} has ${previousGood.revision}`,
