@@ -84,6 +84,7 @@ export const SHARED_FLAGS = {
     isVerbatim: true,
     text: 'Skip the files in a folder that match this glob; may be repeated',
   },
+  'max-age': { kind: 'duration', text: 'Fail if the newest backup is older than this, such as 26h or 2d' },
   newest: { kind: 'integer', min: 1, text: 'Read only this many backups of each folder, the newest' },
   'encryption-config': {
     kind: 'text',

@@ -161,13 +161,14 @@ for (const command of commands) {
   });
 }
 
-test('leaves out only the commands that need a host or a server, or read no input', () => {
+test('leaves out only the commands that need a host or a server, or read no database', () => {
   assert.deepEqual(
     commands.filter((command) => !lineOf(command)).map(({ name }) => name),
     [
       'doctor',
       'runbook',
       'backup',
+      'backup ls',
       'check disk',
       'kv restore',
       'member replace',

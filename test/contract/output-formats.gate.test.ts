@@ -7,10 +7,12 @@ import { COMMAND_NAMES } from '../../src/cli/commands.ts';
 import { encodeJson } from '../../src/ui/print/json.ts';
 import { GLOBAL_FLAGS } from '../../src/ui/shared-flags.ts';
 import { listSegments } from '../../src/format/wal/reader.ts';
+import { backupName } from '../support/backup-names.ts';
 import { runCommand } from '../support/command.ts';
 import { fixture } from '../support/fixtures.ts';
-import { INSPECT_CASES, type InspectCase } from '../support/inspect-commands.ts';
+import { INSPECT_CASES } from '../support/inspect-commands.ts';
 import { kubernetesDatabase } from '../support/kubernetes.ts';
+import { writeFiles } from '../support/layouts.ts';
 import { copyFixture } from '../support/member-copy.ts';
 import { NEEDS_LEVELDB } from '../support/needs.ts';
 import { scratch } from '../support/scratch.ts';
@@ -20,7 +22,10 @@ const folder = join(scratch({ after }), 'a\u001b[2Jb');
 mkdirSync(folder);
 const dataDir = copyFixture(folder, '3.6');
 writeFileSync(join(dataDir, 'member', 'wal', 'stray\u001b[2J\nGOOD'), '');
+const backups = join(folder, 'backups');
+writeFiles(backups, { [backupName()]: Buffer.alloc(600), 'stray\u001b[2J\nGOOD': Buffer.alloc(0) });
 const INPUTS = {
+  backups,
   state: join(folder, 'backup.db'),
   database: join(folder, 'backup.db'),
   log: dataDir,
@@ -29,7 +34,7 @@ const INPUTS = {
 };
 copyFileSync(kubernetesDatabase('k8s-small-after'), INPUTS.state);
 
-const OTHER_CASES: ReadonlyArray<[InspectCase['on'], string]> = [
+const OTHER_CASES: ReadonlyArray<[keyof typeof INPUTS, string]> = [
   ['state', 'snapshot status PATH'],
   ['state', 'snapshot verify PATH'],
   ['log', 'snapshot verify PATH'],
@@ -45,6 +50,7 @@ const OTHER_CASES: ReadonlyArray<[InspectCase['on'], string]> = [
   ['log', 'recover PATH -o OUT'],
   ['state', 'edit PATH --compact -o OUT'],
   ['state', 'drill PATH OUT'],
+  ['backups', 'backup ls PATH --keep 1'],
 ];
 const CASES = [...INSPECT_CASES, ...OTHER_CASES.map(([on, line]) => ({ on, args: line.split(' ') }))];
 /** Commands that need a host or a server, or print no report. */
@@ -97,6 +103,7 @@ for (const [name, { on, args }] of PLAIN_CASES) {
         // A command may refuse a format, but it must not print an empty report.
         assert.ok([expected, 2].includes(exitCode), `${format}: exit ${exitCode}`);
         assert.doesNotMatch(stdout, /^\[?\{\}[,\]]?$/m, format);
+        assert.doesNotMatch(stdout, /^\+\+\n\|\|\n\+\+\n\|\|/m, `${format} has rows without columns`);
       }
       assert.notEqual((await run(args, join(folder, 'missing'))).exitCode, 0);
     },
@@ -104,10 +111,15 @@ for (const [name, { on, args }] of PLAIN_CASES) {
 }
 
 test('every command has a case', () => {
-  const isCovered = (name: string): boolean =>
-    CASES.some(({ args }) => args.join(' ').startsWith(`${name} `));
+  // A case of `backup ls` also begins with the name of `backup`.
+  const covered = CASES.map(
+    ({ args }) =>
+      COMMAND_NAMES.filter((name) => args.join(' ').startsWith(`${name} `)).sort(
+        (a, b) => b.length - a.length,
+      )[0],
+  );
   assert.deepEqual(
-    COMMAND_NAMES.filter((name) => !isCovered(name)),
+    COMMAND_NAMES.filter((name) => !covered.includes(name)),
     EXEMPT,
   );
 });

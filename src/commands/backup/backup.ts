@@ -109,6 +109,7 @@ export async function backup(
   options: BackupOptions,
   context: Context,
 ): Promise<BackupResult> {
+  assertValid(folder, options);
   const server = await readConnectionOrHost(options, context);
   if (!server)
     throw new UsageError(
@@ -118,7 +119,6 @@ export async function backup(
         hint: 'pass the client URLs of the members, or set ETCDCTL_ENDPOINTS',
       },
     );
-  assertValid(folder, options);
   const { encryptTo = [], include = [] } = options;
   const root = new Root(readHostOptions(options, context.environment).root);
   const { files: included, leftOut } = readIncludedFiles(include, root);

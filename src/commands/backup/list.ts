@@ -118,7 +118,7 @@ export async function backupLs(
     return { clusterId: formatId(first.clusterId), source: first.source ?? null, backups, newestBackup };
   });
   const [newest = null] = series
-    .flatMap((one) => one.newestBackup ?? [])
+    .flatMap(({ newestBackup }) => newestBackup ?? [])
     .sort((a, b) => Date.parse(b.takenAt) - Date.parse(a.takenAt));
   if (maxAgeMs !== undefined) {
     const usable = selected.filter(isUsable).map(({ name }) => name);

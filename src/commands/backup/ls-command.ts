@@ -1,4 +1,5 @@
 /** The `backup ls` command. */
+import { timeText } from '../../base/text/time.ts';
 import { ToolError } from '../../errors.ts';
 import type { CommandCall } from '../../ui/command.ts';
 import { type Flags, flagText } from '../../ui/flags.ts';
@@ -6,6 +7,7 @@ import { type CommandSteps, defineOperation } from '../../ui/operation.ts';
 import { writeNotice } from '../../ui/output.ts';
 import { METRICS_FLAGS } from '../../ui/print/metrics.ts';
 import { runWithMetrics } from '../../ui/metrics-job.ts';
+import { SHARED_FLAGS } from '../../ui/shared-flags.ts';
 import type { BackupLsOptions, BackupLsResult } from './list.ts';
 import { listEntries, listGauges, listText } from './print-list.ts';
 import { RETENTION_FLAGS } from './retention-flags.ts';
@@ -13,7 +15,7 @@ import { RETENTION_FLAGS } from './retention-flags.ts';
 const FLAGS = {
   ...RETENTION_FLAGS,
   source: { kind: 'text', text: 'List only the backups of this source' },
-  'max-age': { kind: 'duration', text: 'Fail if the newest backup is older than this, such as 26h or 2d' },
+  'max-age': SHARED_FLAGS['max-age'],
   'write-out': { ...METRICS_FLAGS['write-out'], isCommandOnly: true },
   output: { ...METRICS_FLAGS.output, isCommandOnly: true },
 } as const satisfies Flags;
@@ -34,11 +36,11 @@ export const backupLsCommand = defineOperation({
     ['backup ls s3://backups/etcd --max-age 26h -w prometheus -o etcdkit-ls.prom', 'write metrics'],
   ],
   load: async () => (await import('./list.ts')).backupLs,
-  text: (result, { given }) =>
-    listText(
-      result,
-      Object.keys(RETENTION_FLAGS).some((name) => given.has(name)),
-    ),
+  text: (result, { flags, given }) =>
+    listText(result, {
+      showsRetention: Object.keys(RETENTION_FLAGS).some((name) => given.has(name)),
+      source: flags.source,
+    }),
   entries: listEntries,
   run,
 });
@@ -50,7 +52,7 @@ async function run(
   call: CommandCall<typeof FLAGS>,
   { perform, print }: CommandSteps<BackupLsOptions, BackupLsResult>,
 ): Promise<void> {
-  const { 'max-age': maxAgeMs, 'write-out': format } = call.flags;
+  const { 'max-age': maxAgeMs, source, 'write-out': format } = call.flags;
   const result = await runWithMetrics<BackupLsResult>(call, {
     inputs: [],
     async run() {
@@ -64,9 +66,10 @@ async function run(
   });
   if (!result.tooOld) return;
   const { destination, newestBackup: newest } = result;
+  const ofSource = source === undefined ? '' : ` from source ${source}`;
   const message = newest
-    ? `the newest backup in ${destination} was taken at ${newest.takenAt}, earlier than ${flagText('max-age')} allows`
-    : `${destination} has no usable backup`;
+    ? `the newest backup${ofSource} in ${destination}, of ${timeText(newest.takenAt)}, is older than ${flagText('max-age')} ${call.given.get('max-age')}`
+    : `${destination} has no usable backup${ofSource}`;
   throw new ToolError('backup.too-old', message, {
     hint: 'read the log of the job that runs etcdkit backup',
   });

@@ -4,9 +4,10 @@ import { escapeControls } from '../../base/text/go-text.ts';
 import { humanizeBytes, plural } from '../../base/text/humanize.ts';
 import { argument, sh } from '../../base/text/shell.ts';
 import { BACKUP_MARKS } from '../../input/backup-name.ts';
+import { checkGauge } from '../../ui/print/check-gauges.ts';
 import { type Gauge, type GaugeSample, toSeconds } from '../../ui/print/metrics.ts';
-import { stepLines } from '../../ui/print/text.ts';
-import { type ReportEntry, toEntry } from '../../ui/report-entry.ts';
+import { inColumns, stepLines } from '../../ui/print/text.ts';
+import { type ReportEntry, toRow } from '../../ui/report-entry.ts';
 import type { BackupLsResult, ListedSeries, ListedSeriesBackup } from './list.ts';
 import type { KeepReason } from './retention.ts';
 
@@ -25,11 +26,18 @@ const REASON_TEXTS: Record<KeepReason, string> = {
   'no-rule': 'no rule',
 };
 
-/** `showsRetention` adds the column with the decision of the rules. */
-export function listText(result: BackupLsResult, showsRetention: boolean): string {
+interface ListStyle {
+  /** Whether to add the column with the decision of the rules. */
+  showsRetention: boolean;
+  /** The only source that was listed. */
+  source: string | undefined;
+}
+
+export function listText(result: BackupLsResult, { showsRetention, source }: ListStyle): string {
   const { destination, series, otherCount } = result;
-  const blocks = series.map((one) => seriesText(one, showsRetention));
-  if (series.length === 0) blocks.push(`${escapeControls(destination)}: no backups\n`);
+  const blocks = series.map((listed) => seriesText(listed, showsRetention));
+  const ofSource = source === undefined ? '' : ` from source ${source}`;
+  if (series.length === 0) blocks.push(`${escapeControls(`${destination}: no backups${ofSource}`)}\n`);
   if (otherCount > 0)
     blocks.push(
       stepLines(
@@ -58,15 +66,7 @@ function seriesText({ clusterId, source, backups }: ListedSeries, showsRetention
       basename(backup.path),
     ]),
   ];
-  const widths = rows[0]!.map((_, at) => rows.reduce((width, row) => Math.max(width, row[at]!.length), 0));
-  const lines = rows.map(
-    (row) =>
-      `  ${row
-        .map((cell, at) => cell.padEnd(widths[at]!))
-        .join('  ')
-        .trimEnd()}\n`,
-  );
-  return `${title}: ${totals.join(', ')}\n${lines.join('')}`;
+  return `${title}: ${totals.join(', ')}\n${inColumns(rows)}`;
 }
 
 function retentionText({ keptFor }: ListedSeriesBackup): string {
@@ -77,39 +77,34 @@ function retentionText({ keptFor }: ListedSeriesBackup): string {
 /** Returns one row for each backup. */
 export const listEntries = ({ series }: BackupLsResult): ReportEntry[] =>
   series.flatMap(({ clusterId, source, backups }) =>
-    backups.map((backup) => toEntry({ clusterId, source, ...backup })),
+    backups.map((backup) => toRow({ clusterId, source, ...backup })),
   );
 
 /** `result` is undefined if the destination cannot be listed. The label `check` keeps the samples apart from those of `verify`. */
 export function listGauges(result: BackupLsResult | undefined, maxAgeMs: number | undefined): Gauge[] {
   const { series = [], newestBackup: newest } = result ?? {};
-  const backups = series.flatMap((one) => one.backups);
-  const one = (value: number | boolean | null | undefined, labels = {}): GaugeSample[] =>
+  const backups = series.flatMap((listed) => listed.backups);
+  const sample = (value: number | boolean | null | undefined, labels = {}): GaugeSample[] =>
     value === undefined || value === null ? [] : [[{ check: 'ls', ...labels }, Number(value)]];
   return [
-    [
+    checkGauge(
       'etcdkit_backups',
-      'Number of backups by state.',
       BACKUP_MARKS.flatMap((state) =>
-        one(backups.filter((backup) => backup.state === state).length, { state }),
+        sample(backups.filter((backup) => backup.state === state).length, { state }),
       ),
-    ],
-    [
-      'etcdkit_backup_newest_good_timestamp_seconds',
-      'Time of the newest good backup, or 0.',
-      one(toSeconds(newest?.takenAt ?? null)),
-    ],
-    ['etcdkit_backup_newest_good_size_bytes', 'Size of the newest good backup.', one(newest?.sizeBytes)],
-    ['etcdkit_backup_newest_good_revision', 'Revision of the newest good backup.', one(newest?.revision)],
+    ),
+    checkGauge('etcdkit_backup_newest_good_timestamp_seconds', sample(toSeconds(newest?.takenAt ?? null))),
+    checkGauge('etcdkit_backup_newest_good_size_bytes', sample(newest?.sizeBytes)),
+    checkGauge('etcdkit_backup_newest_good_revision', sample(newest?.revision)),
     [
       'etcdkit_backup_series_newest_timestamp_seconds',
       'Time of the newest good backup of each cluster and source, or 0.',
       series.flatMap(({ clusterId: cluster, source, newestBackup: own }) =>
-        source === null ? [] : one(toSeconds(own?.takenAt ?? null), { cluster, source }),
+        source === null ? [] : sample(toSeconds(own?.takenAt ?? null), { cluster, source }),
       ),
     ],
-    ['etcdkit_backup_max_age_seconds', 'Value of --max-age.', one(maxAgeMs && maxAgeMs / 1000)],
-    ['etcdkit_backup_check_success', 'Whether the check passed.', one(Boolean(newest) && !result?.tooOld)],
-    ['etcdkit_backup_check_timestamp_seconds', 'Time of the check.', one(Math.floor(Date.now() / 1000))],
+    checkGauge('etcdkit_backup_max_age_seconds', sample(maxAgeMs && maxAgeMs / 1000)),
+    checkGauge('etcdkit_backup_check_success', sample(Boolean(newest) && !result?.tooOld)),
+    checkGauge('etcdkit_backup_check_timestamp_seconds', sample(Math.floor(Date.now() / 1000))),
   ];
 }

@@ -4,7 +4,7 @@ import { humanizeBytes, plural } from '../../base/text/humanize.ts';
 import { option, sh } from '../../base/text/shell.ts';
 import { describeKeys } from '../../check/kube-needs.ts';
 import type { Gauge } from '../../ui/print/metrics.ts';
-import { labeledLine, stepLines } from '../../ui/print/text.ts';
+import { labeledLine, stepLines, tookLine } from '../../ui/print/text.ts';
 import type { BackupResult } from './backup.ts';
 
 export function backupText(result: BackupResult): string {
@@ -22,7 +22,7 @@ export function backupText(result: BackupResult): string {
       ? labeledLine('versions', 'old versions stay until a lifecycle rule of the bucket expires them')
       : '',
     labeledLine('kept', `${plural(keptCount, 'backup')} from source ${result.source}`),
-    labeledLine('took', `${(tookMs / 1000).toFixed(1)}s`),
+    tookLine(tookMs),
     missingPathsLines(result),
   ].join('');
 }

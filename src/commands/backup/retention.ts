@@ -21,7 +21,7 @@ export interface RetentionRules {
   keepMonthly?: number | undefined;
 }
 
-/** Why a backup stays. docs/guides/backups.md explains each word. */
+/** The reason why a backup stays. */
 export type KeepReason =
   | 'newest'
   | 'last'

@@ -21,7 +21,7 @@ const FLAGS = {
     text: 'Keep the data directory at this new path; with -w prometheus, the *.prom file',
   },
   'write-out': { ...METRICS_FLAGS['write-out'], isCommandOnly: true },
-  'max-age': { kind: 'duration', text: 'Fail if the backup is older than this, such as 26h or 2d' },
+  'max-age': SHARED_FLAGS['max-age'],
   'start-timeout': { kind: 'duration', default: '10m', text: 'Wait this long for the server to answer' },
   exclude: SHARED_FLAGS.exclude,
   'encryption-config': {

@@ -21,7 +21,7 @@ import type { VerifyOptions } from './verify-series.ts';
 
 const FLAGS = {
   summary: { kind: 'boolean', text: 'Print one line per backup, damaged ones first, and the totals' },
-  'max-age': { kind: 'duration', text: 'Fail if the newest backup is older than this, such as 26h or 2d' },
+  'max-age': SHARED_FLAGS['max-age'],
   exclude: SHARED_FLAGS.exclude,
   newest: SHARED_FLAGS.newest,
   recursive: { kind: 'boolean', text: 'Check each folder with backups below the input as one series' },

@@ -1,5 +1,6 @@
 /** The metrics of a summary of backups. docs/reference/metrics.md lists them. */
 import { operandDirectory } from '../../input/operand.ts';
+import { checkGauge } from '../../ui/print/check-gauges.ts';
 import { type Gauge, type GaugeSample, toSeconds } from '../../ui/print/metrics.ts';
 import { toSeriesRow } from './print-summary.ts';
 import type { VerifyResult } from './result.ts';
@@ -22,11 +23,10 @@ export function summaryGauges(result: VerifyResult): Gauge[] {
       return value.map(([labels, number]) => [{ ...own, ...labels }, number]);
     });
   return [
-    [
+    checkGauge(
       'etcdkit_backups',
-      'Number of backups by state.',
       each((series) => BACKUP_STATES.map((state) => [{ state }, countIn(series, state)])),
-    ],
+    ),
     [
       'etcdkit_backup_failed',
       'Set to 1 for each backup that is not good.',
@@ -42,36 +42,34 @@ export function summaryGauges(result: VerifyResult): Gauge[] {
       'Time of the newest backup, or 0.',
       each(({ newestAt }) => toSeconds(newestAt)),
     ],
-    [
+    checkGauge(
       'etcdkit_backup_newest_good_timestamp_seconds',
-      'Time of the newest good backup, or 0.',
       each(({ newestGoodAt }) => toSeconds(newestGoodAt)),
-    ],
-    [
+    ),
+    checkGauge(
       'etcdkit_backup_newest_good_size_bytes',
-      'Size of the newest good backup.',
       each(({ sizeBytes }) => sizeBytes),
-    ],
-    [
+    ),
+    checkGauge(
       'etcdkit_backup_newest_good_revision',
-      'Revision of the newest good backup.',
       each(({ revision }) => revision),
-    ],
+    ),
     [
       'etcdkit_backup_revision_advanced',
       'Whether that revision is above the previous one.',
       each(({ advanced }) => advanced),
     ],
-    [
+    checkGauge(
       'etcdkit_backup_max_age_seconds',
-      'Value of --max-age.',
       each(() => (maxAgeMs === null ? null : maxAgeMs / 1000)),
-    ],
-    ['etcdkit_backup_check_success', 'Whether the check passed.', each(({ verdict }) => verdict === 'good')],
-    [
+    ),
+    checkGauge(
+      'etcdkit_backup_check_success',
+      each(({ verdict }) => verdict === 'good'),
+    ),
+    checkGauge(
       'etcdkit_backup_check_timestamp_seconds',
-      'Time of the check.',
       each(({ checkedAt }) => toSeconds(checkedAt)),
-    ],
+    ),
   ];
 }

@@ -4,7 +4,7 @@ import { humanizeBytes } from '../../base/text/humanize.ts';
 import type { EntryKind } from '../../format/datadir.ts';
 import type { WalLsResult, WalSegment } from './ls.ts';
 import { type ReportEntry, sizeItem, toEntry } from '../../ui/report-entry.ts';
-import { wrapped } from '../../ui/print/text.ts';
+import { inColumns, wrapped } from '../../ui/print/text.ts';
 
 const OTHERS: Partial<Record<EntryKind, string>> = {
   'next-segment': 'the next segment, preallocated; left behind when etcd was killed',
@@ -37,15 +37,6 @@ export function walText(result: WalLsResult): string {
 
 const range = (first: number, last: number | null): string =>
   first === last ? `${first}` : `${first}–${last}`;
-
-function inColumns(rows: readonly (readonly string[])[]): string {
-  const widths = (rows[0] ?? []).map((_, column) =>
-    rows.reduce((width, row) => Math.max(width, row[column]!.length), 0),
-  );
-  const line = (row: readonly string[]): string =>
-    `  ${row.map((cell, column) => cell.padEnd(widths[column]!)).join('  ')}`.trimEnd();
-  return rows.map((row) => `${line(row)}\n`).join('');
-}
 
 /** Returns a segment for `table` and `fields`. */
 export function segmentEntry(segment: WalSegment): ReportEntry {

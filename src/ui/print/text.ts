@@ -113,3 +113,13 @@ export function hintLines(hint: Hint, indent = 2): string {
     )
     .join('');
 }
+
+/** Returns indented lines with the cells in columns. */
+export function inColumns(rows: readonly (readonly string[])[]): string {
+  const widths = (rows[0] ?? []).map((_, column) =>
+    rows.reduce((width, row) => Math.max(width, row[column]!.length), 0),
+  );
+  const line = (row: readonly string[]): string =>
+    `  ${row.map((cell, column) => cell.padEnd(widths[column]!)).join('  ')}`.trimEnd();
+  return rows.map((row) => `${line(row)}\n`).join('');
+}

@@ -40,6 +40,18 @@ for (const flag of ['--keep', '--keep-daily', '--keep-weekly', '--keep-monthly']
     assert.equal(readdirSync(folder).length, 3);
   });
 
+test('prints a table with a row for each backup', async (t) => {
+  const { stdout } = await runCommand(['backup', 'ls', folderOf(t, daysAgo(2), daysAgo(1)), '-w', 'table']);
+  assert.equal(stdout.match(/^\|.* job .* 600 B .* good /gm)?.length, 2);
+});
+
+test('names the source if only that has no backups', async (t) => {
+  const flags = ['--source', 'other', '--max-age', '2d'];
+  const { stdout, stderr } = await runCommand(['backup', 'ls', folderOf(t, daysAgo(1)), ...flags]);
+  assert.match(stdout, /: no backups from source other\n$/);
+  assert.match(stderr, /backup\s+from\s+source\s+other\n/);
+});
+
 test('lists a bucket with one request', async (t) => {
   const stub = await S3Stub.start(t);
   stub.objects.set(`etcd/${daysAgo(1)}`, Buffer.alloc(600));

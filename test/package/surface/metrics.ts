@@ -1,6 +1,8 @@
-/** The metrics of `verify`, `backup`, `drill` and `serve`, with their types and labels. */
+/** The metrics of `verify`, `backup`, `backup ls`, `drill` and `serve`, with their types and labels. */
 import { mock } from 'node:test';
 import { Registry } from 'prom-client';
+import type { ListedSeriesBackup } from '../../../src/commands/backup/list.ts';
+import { listGauges } from '../../../src/commands/backup/print-list.ts';
 import { backupGauges } from '../../../src/commands/backup/print.ts';
 import { drillGauges } from '../../../src/commands/drill/print.ts';
 import { verify } from '../../../src/commands/verify/command.ts';
@@ -41,6 +43,16 @@ async function listVerifyGauges(): Promise<Gauge[]> {
   return summaryGauges({ ...result, inputs: [...result.inputs, damaged] });
 }
 
+/** Returns the gauges of a listing in which each of them has a value. */
+function listLsGauges(): Gauge[] {
+  const checkedAt = new Date(0).toISOString();
+  const facts = { path: 'backup', takenAt: checkedAt, revision: 2, keyCount: 1, sizeBytes: 600 };
+  const newestBackup: ListedSeriesBackup = { ...facts, state: 'good', keptFor: [] };
+  const series = [{ clusterId: '7', source: 'job', backups: [newestBackup], newestBackup }];
+  const outcome = { otherCount: 0, maxAgeMs: 1000, tooOld: false, warnings: [] };
+  return listGauges({ destination: '/', checkedAt, series, newestBackup, ...outcome }, outcome.maxAgeMs);
+}
+
 /** Returns the metrics as the server registers them. A scrape lacks the labels of a metric without samples. */
 function listServerMetrics(): Metric[] {
   const { mock: registration } = mock.method(Registry.prototype, 'registerMetric');
@@ -53,7 +65,12 @@ function listServerMetrics(): Metric[] {
 }
 
 export async function describeMetrics(): Promise<Entry[]> {
-  const gauges = [...(await listVerifyGauges()), ...backupGauges(undefined), ...drillGauges(undefined)];
+  const gauges = [
+    ...(await listVerifyGauges()),
+    ...listLsGauges(),
+    ...backupGauges(undefined),
+    ...drillGauges(undefined),
+  ];
   return [
     ...(await Promise.all(gauges.map(describeGauge))).flat(),
     ...listServerMetrics().flatMap(describeMetric),
