@@ -28,7 +28,10 @@ const COMMON = {
 
 /** Bundles a module of the program as CommonJS, which a single executable needs. */
 export function bundle(entry, outfile) {
-  const runbooks = readdirSync(RUNBOOKS).map((file) => [file, readFileSync(join(RUNBOOKS, file), 'utf8')]);
+  const runbooks = [...readdirSync(RUNBOOKS), '../upgrade.md'].map((file) => [
+    file,
+    readFileSync(join(RUNBOOKS, file), 'utf8'),
+  ]);
   const banner = [
     '#!/usr/bin/env node',
     readFileSync('bin/node-version.js', 'utf8'),

@@ -101,7 +101,11 @@ export type { SaveOptions, SaveResult } from './commands/save/types.ts';
 export { status } from './commands/status/command.ts';
 export type { StatusOptions, StatusResult } from './commands/status/status.ts';
 export { upgradeCheck } from './commands/upgrade-check/command.ts';
-export type { UpgradeCheckOptions, UpgradeCheckResult } from './commands/upgrade-check/upgrade-check.ts';
+export type {
+  UpgradeCheckOptions,
+  UpgradeCheckResult,
+  UpgradeMember,
+} from './commands/upgrade-check/types.ts';
 export { verify } from './commands/verify/command.ts';
 export type { VerifiedInput, VerifyResult } from './commands/verify/result.ts';
 export type { InputVerdict } from './check/outcome.ts';

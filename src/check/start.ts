@@ -95,11 +95,17 @@ export async function judgeStart(
   if (own.obstacle === undefined)
     return isRemoved ? noStart('the member was removed from the cluster') : outcome;
   const able = starts.filter(({ obstacle }) => obstacle === undefined).map(({ version }) => version);
+  const ownStart = startIndex(own.version, member);
+  // A newer member has written what this one cannot apply. The files are sound.
+  const isOutrun =
+    !isSupportedVersion(own.version) &&
+    typeof ownStart === 'number' &&
+    own.obstacle === obstacleTo34(ownStart, member);
   if (able.length === 0) found('log.start', 'fatal', `no server can start: ${own.obstacle}`);
   else
     found(
       'log.start',
-      isRestoredByOldEtcdctl({ schema: state, wal: scan.wal }) ? 'note' : 'lossy',
+      isOutrun || isRestoredByOldEtcdctl({ schema: state, wal: scan.wal }) ? 'note' : 'lossy',
       `etcd ${own.version} cannot start: ${own.obstacle} (${able.join(', ')} could)`,
     );
   return outcome;

@@ -6,7 +6,7 @@ import { readStartLines } from './readers/unit.ts';
 
 /** The unit and the folder of `packaging/nightly`. */
 const BACKUP_UNIT = 'etcdkit-backup.service';
-const USUAL_FOLDER = '/var/backups/etcd';
+export const USUAL_BACKUP_DIR = '/var/backups/etcd';
 
 /** Returns the folder of the host's backups, unless it is empty or hidden. */
 export function findBackupDir(host: Host): string | undefined {
@@ -16,7 +16,7 @@ export function findBackupDir(host: Host): string | undefined {
   const folders = [
     ...(ofJob === undefined ? [] : [root.resolve(ofJob)]),
     ...(isRancher(host) ? [join(dataDirOf(host), '../snapshots')] : []),
-    root.resolve(USUAL_FOLDER),
+    root.resolve(USUAL_BACKUP_DIR),
   ];
   return folders.find((folder) => listVisibleNames(folder).length > 0);
 }

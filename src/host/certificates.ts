@@ -54,7 +54,8 @@ function readWith<T extends object>(
   }
 }
 
-function readPairFile(
+/** Reads a certificate, its key and its CA. A fault is in the result. */
+export function readPairFile(
   role: PairFile['role'],
   [path, keyPath = '', caPath]: readonly [string, ...Array<string | undefined>],
 ): PairFile {

@@ -11,7 +11,6 @@ import {
 import { ToolError } from '../errors.ts';
 import { addressOf, isLoopbackUrl } from '../format/urls.ts';
 import { memberDatabasePath } from '../datadir/paths.ts';
-import { type MinorVersion } from '../store/versions.ts';
 import { withListenHost } from './certificates.ts';
 import { dataDirOf, etcdDataDirOf, type Host, hostWalDirOf, isRancher, lacksSettings } from './host.ts';
 import {
@@ -26,7 +25,7 @@ import {
   type SocketEnd,
   type TcpSocket,
 } from './processes.ts';
-import { readProgramVersion } from './program.ts';
+import { type InstalledVersion, readProgramVersion } from './program.ts';
 import { findContainerProcess, readMemberProcess } from './readers/process.ts';
 import { usesServerData } from './readers/rancher.ts';
 import { apiServerOf } from './readers/static-pod.ts';
@@ -303,9 +302,9 @@ function callersOf(host: Host, sockets: readonly TcpSocket[]): string[] {
 
 /** Returns the version of the image or of the program, or undefined if it is unknown. */
 export async function readHostVersion(
-  { version, root }: Host,
+  { version, release, root }: Host,
   timeoutMs: number,
-): Promise<MinorVersion | undefined> {
-  if (!version || !('program' in version)) return version;
+): Promise<InstalledVersion | undefined> {
+  if (!version || !('program' in version)) return version && { ...version, release };
   return await readProgramVersion(root, version.program, timeoutMs);
 }

@@ -18,6 +18,17 @@ const API_MODULE = /\ndep\tgo\.etcd\.io\/etcd\/api\/v3\tv(3\.\d+\.\d+)/;
 const MAIN_OF_3_4 = 'go.etcd.io/etcd/etcdmain.Main';
 const PROGRAM_DIRECTORIES = ['/usr/local/sbin', '/usr/local/bin', '/usr/sbin', '/usr/bin'];
 
+/** The version of a program or an image. */
+export interface InstalledVersion extends MinorVersion {
+  /** The patch release, such as `3.6.5`, if it is known. */
+  release?: string | undefined;
+}
+
+function parseRelease(release: string): InstalledVersion | undefined {
+  const version = parseVersion(release);
+  return version && { ...version, release };
+}
+
 /** Returns the path on this machine of a program of the host, or undefined if it is missing. */
 export function findProgram(root: Root, program: string): string | undefined {
   const paths = program.includes('/') ? [program] : PROGRAM_DIRECTORIES.map((one) => join(one, program));
@@ -40,7 +51,7 @@ export async function readProgramVersion(
   root: Root,
   program: string,
   timeoutMs: number,
-): Promise<MinorVersion | undefined> {
+): Promise<InstalledVersion | undefined> {
   const path = findProgram(root, program);
   const binary = path && binaryOf(path);
   if (!binary || root.isForeign) return undefined;
@@ -49,10 +60,10 @@ export async function readProgramVersion(
   const text = await new Promise<string>((resolve) =>
     execFile(path, ['--version'], limits, (_, stdout) => resolve(stdout)),
   );
-  return parseVersion(/^etcd Version: (\S+)/m.exec(text)?.[1] ?? '');
+  return parseRelease(/^etcd Version: (\S+)/m.exec(text)?.[1] ?? '');
 }
 
-function searchVersion(binary: string): MinorVersion | undefined {
+function searchVersion(binary: string): InstalledVersion | undefined {
   using source = openFile(binary);
   for (let at = 0; at < Math.min(source.size, BINARY_BYTES_MAX); at += SEARCH_BYTES) {
     const bytes = Buffer.from(
@@ -60,7 +71,7 @@ function searchVersion(binary: string): MinorVersion | undefined {
     );
     if (bytes.includes(MAIN_OF_3_4)) return parseVersion('3.4.0');
     const [, version] = API_MODULE.exec(bytes.toString('latin1')) ?? [];
-    if (version) return parseVersion(version);
+    if (version) return parseRelease(version);
   }
   return undefined;
 }

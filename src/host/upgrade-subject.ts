@@ -28,8 +28,8 @@ export interface UpgradeSubject {
   walDir?: string | undefined;
   /** The file that defines the host's etcd, if its settings were used. */
   source?: string;
-  /** The release that this host runs, such as `3.6.5`. */
-  release?: string | undefined;
+  /** The etcd of this host, if it uses that data. */
+  host?: Host | undefined;
   /** Absent if the settings are unknown. */
   config?: ConfigVerdict;
 }
@@ -46,13 +46,16 @@ export function readUpgradeSubject(question: UpgradeQuestion): UpgradeSubject {
         : undefined;
   if (host) assertSettingsKnown(host);
   if (host) assertDataReachable(host);
-  const data = { path: question.path ?? dataDirOf(host!), walDir: host && settingPath(host, 'wal-dir') };
+  const data = {
+    host,
+    path: question.path ?? dataDirOf(host!),
+    walDir: host && settingPath(host, 'wal-dir'),
+  };
   if (configFile !== undefined) return { ...data, config: judgeFile(configFile, to, root) };
   return host && !host.dataOnlyHint
     ? {
         ...data,
         source: host.source,
-        release: host.release,
         config: judgeHost(host, to),
       }
     : data;

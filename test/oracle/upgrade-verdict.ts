@@ -6,11 +6,8 @@ import assert from 'node:assert/strict';
 import { setTimeout as delay } from 'node:timers/promises';
 import type { FindingJson } from '../../src/ui/report-entry.ts';
 import { plainContext } from '../../src/context.ts';
-import {
-  checkUpgrade,
-  type TargetServer,
-  type UpgradeCheckResult,
-} from '../../src/commands/upgrade-check/upgrade-check.ts';
+import { checkUpgrade, type TargetServer } from '../../src/commands/upgrade-check/upgrade-check.ts';
+import type { UpgradeCheckResult } from '../../src/commands/upgrade-check/types.ts';
 import { ask, type EtcdServer, etcdctl, OracleError, type StartOptions, startEtcd } from './etcd.ts';
 
 export type Target = TargetServer['to'] & ('3.5' | '3.6' | '3.7');

@@ -1,15 +1,13 @@
 /** Formats the report of `doctor`. Only a command stands on a line that starts with five spaces. */
-import { escapeControls } from '../../base/text/go-text.ts';
 import { plural } from '../../base/text/humanize.ts';
 import type { DoctorFacts } from '../../host/doctor/facts.ts';
 import { wrapped, memberText } from '../../ui/print/text.ts';
 import type { Step } from '../../base/text/step.ts';
+import { type MemberColumn, membersTable } from '../../ui/print/members.ts';
 import type { DoctorCause, DoctorMember, DoctorResult } from './types.ts';
 
 const LABEL_WIDTH = 14;
 const COMMAND_INDENT = '     ';
-/** A longer name would push the state out of the line. */
-const NAME_LENGTH_MAX = 40;
 
 const labelled = (label: string, lines: readonly string[]): string =>
   lines.map((line, at) => wrapped(`  ${at === 0 ? label : ''}`.padEnd(LABEL_WIDTH), line)).join('');
@@ -27,9 +25,10 @@ function headline({ verdict, cause, risks, running }: DoctorResult): string {
 
 function hostLines({ cause, members: [own], memberCount }: DoctorResult, facts: DoctorFacts): string {
   const { host, settings } = facts;
+  const version = own!.version ?? (settings.minor ? `3.${settings.minor}` : undefined);
   const member = [
     memberText(settings.name, memberCount ?? 0),
-    settings.minor ? `etcd 3.${settings.minor}` : 'version unknown',
+    version ? `etcd ${version}` : 'version unknown',
     ...(own!.clusterId ? [`cluster ${own!.clusterId}`] : []),
     ...(facts.peers.length > 0 ? [] : [own!.state, own!.problem ?? []].flat()),
   ];
@@ -38,28 +37,15 @@ function hostLines({ cause, members: [own], memberCount }: DoctorResult, facts: 
   return labelled('host', [`${host.kind}, ${host.source}`]) + labelled('member', lines);
 }
 
-/** Shows the cluster ids only if they differ, and the hashes only if there are any. */
-function membersTable(members: readonly DoctorMember[]): string {
+/** Shows the versions and the cluster ids only if they differ, and the hashes only if there are any. */
+function membersLines(members: readonly DoctorMember[]): string {
   const clusterIds = new Set(members.flatMap(({ clusterId }) => clusterId ?? []));
-  const columns: Array<[heading: string, cell: (row: DoctorMember) => string | number | null]> = [
-    ['name', ({ name, local }) => `${name.slice(0, NAME_LENGTH_MAX)}${local ? ' (here)' : ''}`],
-    ['state', ({ state }) => state],
-    ['revision', ({ revision }) => revision],
-  ];
+  const versions = new Set(members.flatMap(({ version }) => version ?? []));
+  const columns: Array<MemberColumn<DoctorMember>> = [['revision', ({ revision }) => revision]];
+  if (versions.size > 1) columns.push(['version', ({ version }) => version]);
   if (clusterIds.size > 1) columns.push(['cluster', ({ clusterId }) => clusterId]);
   if (members.some(({ hashKv }) => hashKv !== null)) columns.push(['hash', ({ hashKv }) => hashKv]);
-  const cells = columns.map(([heading, cell]) => [
-    heading,
-    ...members.map((row) => escapeControls(String(cell(row) ?? '-'))),
-  ]);
-  const widths = cells.map((column) => Math.max(...column.map(({ length }) => length)) + 2);
-  const problems = [null, ...members.map(({ problem }) => problem)];
-  const lines = problems.map((problem, row) => {
-    const label = `  ${row === 0 ? 'members' : ''}`.padEnd(LABEL_WIDTH);
-    const start = label + cells.map((column, at) => column[row]!.padEnd(widths[at]!)).join('');
-    return problem === null ? `${start.trimEnd()}\n` : wrapped(start, problem, LABEL_WIDTH + 2);
-  });
-  return lines.join('');
+  return membersTable(members, columns, LABEL_WIDTH);
 }
 
 function stepsText(steps: readonly Step[]): string {
@@ -88,7 +74,7 @@ export function doctorText(result: DoctorResult, { isReplay = false } = {}): str
     hostLines(result, facts),
     labelled('proof', cause?.proof ?? []),
     labelled('last error', verdict === 'undecided' ? [lastError] : []),
-    members.length > 1 ? membersTable(members) : '',
+    members.length > 1 ? membersLines(members) : '',
     labelled('note', notes),
     stepsText(steps),
     adviceText(cause),

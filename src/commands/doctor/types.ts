@@ -67,6 +67,8 @@ export interface DoctorMember {
   name: string;
   /** Whether it is the member of this host. */
   local: boolean;
+  /** The release that it runs, such as `3.6.5`. */
+  version: string | null;
   /** The role or the condition, such as `leader`, `no leader` or `not running`. */
   state: string;
   /** The reason why it does not answer or serve. */

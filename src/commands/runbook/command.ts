@@ -1,5 +1,6 @@
 /** The `runbook` command. The runbooks are part of the program, so that a hint can name them on any host. */
 import { readdirSync, readFileSync } from 'node:fs';
+import { basename } from 'node:path';
 import { UsageError } from '../../errors.ts';
 import { type CommandCall, defineCommand } from '../../ui/command.ts';
 import { writeOut } from '../../ui/output.ts';
@@ -19,10 +20,11 @@ const NAME_WIDTH = 20;
 function readPages(): Array<[file: string, markdown: string]> {
   if (typeof EMBEDDED_RUNBOOKS === 'string') return JSON.parse(EMBEDDED_RUNBOOKS);
   const folder = new URL('../../../../docs/guides/runbooks/', import.meta.url);
-  return readdirSync(folder).map((file) => [file, readFileSync(new URL(file, folder), 'utf8')]);
+  const files = [...readdirSync(folder), '../upgrade.md'];
+  return files.map((file) => [file, readFileSync(new URL(file, folder), 'utf8')]);
 }
 
-const runbookName = (file: string): string => file.replace(/\.md$/, '');
+const runbookName = (file: string): string => basename(file, '.md');
 
 /** Markdown by the name of the runbook. */
 const PAGES = new Map(readPages().map(([file, markdown]) => [runbookName(file), markdown]));

@@ -1,35 +1,9 @@
-/**
- * Checks the order of versions. A rolling upgrade runs two versions side by side, which etcd supports only for adjacent
- * minor versions. The rules were tested on three-member clusters.
- */
+/** Checks the order of versions from the files of one member. A running cluster shows more, see `rollout.ts`. */
 import type { Finding } from '../../errors.ts';
 import { compareVersions, parseVersion, type Version, VERSIONS } from '../../store/versions.ts';
 import type { ShellText } from '../../base/text/shell.ts';
 import { hinted, step } from '../../base/text/step.ts';
-
-interface UpgradeRules {
-  /** Minimum patch release that etcd's upgrade guide requires on every member before the upgrade. */
-  patchBefore: string | undefined;
-  /** Failure of a cluster that skips a version, by the version that it comes from. */
-  clashes: Partial<Record<Version, string>>;
-}
-
-const publishClash = (to: Version): string =>
-  `3.4 members crash when the first ${to} member publishes its name (panic: not implemented)`;
-
-/** Rules for an upgrade to each version. */
-const UPGRADE_RULES: Record<Version, UpgradeRules> = {
-  '3.4': { patchBefore: undefined, clashes: {} },
-  '3.5': { patchBefore: undefined, clashes: {} },
-  '3.6': { patchBefore: '3.5.32', clashes: { '3.4': publishClash('3.6') } },
-  '3.7': {
-    patchBefore: '3.6.11',
-    clashes: {
-      '3.4': publishClash('3.7'),
-      '3.5': 'a 3.7 member crashes when a 3.5 member restarts, because it cannot read v2 requests',
-    },
-  },
-};
+import { findMisfit, UPGRADE_RULES } from '../../host/version-rules.ts';
 
 /** Returns the versions from `from` to `to`, inclusive. */
 export function pathBetween(from: Version, to: Version): Version[] {
@@ -70,14 +44,15 @@ export function judgeOrder(
   }
   const next = isUpgrade ? path[1]! : undefined;
   const patch = next && UPGRADE_RULES[next].patchBefore;
-  const readPatch = (text: string): number => Number(text.split('.')[2]);
-  if (patch !== undefined && release?.startsWith(`${from}.`) && readPatch(release) < readPatch(patch)) {
+  const members = release?.startsWith(`${from}.`) ? [{ name: 'this host', release }] : [];
+  const misfit = next && findMisfit(next, { clusterVersion: from, members });
+  if (misfit) {
     findings.push({
       code: 'upgrade.patch',
       // The rule protects a cluster in which both versions run.
       severity: memberCount > 1 ? 'fatal' : 'note',
       where: {},
-      message: `this host runs etcd ${release}, but a rolling upgrade to ${next} requires ${patch} or later`,
+      message: misfit.message,
       hint: `upgrade every member to ${patch} or later first`,
     });
   } else if (patch !== undefined) {

@@ -1,7 +1,6 @@
 /**
- * `upgrade check`: checks whether another etcd version can start from the input and work as before. It also lists the
- * steps to take before the upgrade. The rules for starting a server are in `datadir/upgrade.ts`. This module adds the
- * checks for problems that appear while the server runs.
+ * Checks whether another etcd version can start from the files of a member, and work as before. The rules for starting a
+ * server are in `datadir/upgrade.ts`. This module adds the checks for problems that appear while the server runs.
  */
 import { argument, sh, type ShellText } from '../../base/text/shell.ts';
 import { countsAsDamage } from '../../check/outcome.ts';
@@ -9,14 +8,12 @@ import type { VerifyReport } from '../../check/report.ts';
 import { newestWriterVersion } from '../../check/start.ts';
 import { type Finding, ToolError } from '../../errors.ts';
 import type { Context } from '../../context.ts';
-import type { HostOptions } from '../../host/find.ts';
 import { openInput } from '../../input/input.ts';
 import { ClusterLog } from '../../datadir/cluster-log.ts';
 import { findUnsupportedVersion } from '../../datadir/data-version.ts';
 import { listDivergingChanges } from '../../datadir/divergence.ts';
 import { currentCluster } from '../../datadir/membership.ts';
 import type { MemberState } from '../../datadir/member-state.ts';
-import type { InputKind } from '../../datadir/paths.ts';
 import { DEFAULT_QUOTA } from '../../datadir/start.ts';
 import {
   type Obstacle,
@@ -24,35 +21,24 @@ import {
   obstaclesInDatabase,
   type UpgradeLimits,
 } from '../../datadir/upgrade.ts';
-import { isProvisional, parseVersion, type Version, VERSIONS } from '../../store/versions.ts';
-import { describeLostFlags } from '../../host/settings/known-flags.ts';
-import { readUpgradeSubject } from '../../host/upgrade-subject.ts';
-import type { ConnectionOptions } from '../../ui/connection-flags.ts';
-import { flagText } from '../../ui/flags.ts';
-import { readHostOptions } from '../../host/options.ts';
-import type { RunOptions, Warned } from '../../ui/options.ts';
+import {
+  compareVersions,
+  isProvisional,
+  knownVersion,
+  parseVersion,
+  type Version,
+  VERSIONS,
+} from '../../store/versions.ts';
 import { type FindingJson, findingJson } from '../../ui/report-entry.ts';
-import { adviceOn, type Situation } from './advice.ts';
-import { judgeData } from './data.ts';
 import { readUpgradeInput, type UpgradeInput } from '../../inspect/upgrade-input.ts';
 import { hinted, hintSteps, step } from '../../base/text/step.ts';
+import { formatId } from '../../format/ids.ts';
+import { adviceOn, type Situation } from './advice.ts';
+import { judgeData } from './data.ts';
 import { judgeOlder, judgeOrder } from './order.ts';
 import type { MemberAccess } from './running.ts';
 import { judgeState } from './state.ts';
-
-/** The options of `upgradeCheck`. It connects only to a running member whose database cannot be copied. */
-export interface UpgradeCheckOptions extends RunOptions, HostOptions, ConnectionOptions {
-  /** The etcd version that is to start. */
-  targetVersion: Version;
-  /** WAL directory, if it is outside the data directory. */
-  walDir?: string | undefined;
-  /** A configuration file or a static pod to check instead of the host's settings. */
-  configFile?: string | undefined;
-  /** Quota of the server. 0 is 2 GiB, and a negative value disables it. Defaults to that of the settings. */
-  quotaBackendBytes?: number | undefined;
-  /** Learner limit of the server. Defaults to that of the settings, or 1. */
-  maxLearners?: number | undefined;
-}
+import type { UpgradeCheckResult } from './types.ts';
 
 /** The server that is to start, from the options and the settings of the host. */
 export interface TargetServer {
@@ -67,92 +53,19 @@ export interface TargetServer {
   skipsV2Check?: boolean | undefined;
   /** The full release that is to start, such as `3.7.1`, if it is known. */
   targetRelease?: string | undefined;
-  /** The release that the member runs, such as `3.6.5`, if it is known. */
+  /** The release that the host has, such as `3.6.5`, if it is known. */
   release?: string | undefined;
   /** The way to the member, if it is running. */
   access?: MemberAccess;
-}
-
-/** The result of `upgradeCheck`. */
-export interface UpgradeCheckResult extends Warned {
-  /** The input as it was given, or the data directory of this host's etcd. */
-  path: string;
-  /**
-   * `ready`: the version can start and work as before. `not-ready`: a finding is more than a note. `unchecked`: no
-   * obstacle was found, but the pages could not be checked.
-   */
-  verdict: 'ready' | 'not-ready' | 'unchecked';
-  /** The kind of input. */
-  kind: InputKind;
-  /** Whether a running etcd has locked the database. */
-  running: boolean;
-  /** Newest version that wrote to the files, if this build knows it. */
-  from: Version | null;
-  /** The version that is to start. */
-  to: Version;
-  /** The obstacles. With a `fatal` one the server would never serve; with a `lossy` one it would lose or misread data. */
-  findings: FindingJson[];
-  /** Names of the checks that ran. */
-  checked: string[];
-  /** Names of the checks that could not run. */
-  notChecked: string[];
-  /** Version that the members have agreed on. */
-  clusterVersion: string | null;
-  /** Version of the schema of the database. */
-  storageVersion: string | null;
-  /** Index of the last entry that the database has applied. */
-  consistentIndex: number | null;
-  /** Number of members. Only a data directory shows it. */
-  memberCount: number | null;
-  /** Size of the database, as a server compares it with its quota. */
-  sizeBytes: number;
-  /** The assumed quota, or null if it is disabled. */
-  quotaBytes: number | null;
 }
 
 const IN_DATABASE = ['storage version', 'cluster version', 'downgrade', 'alarms', 'size'];
 const DATA = 'integrity';
 const IN_FILES = ['start', 'v2 data', 'v2 requests', 'members'];
 
-/** Checks the files and the settings. Without a path, checks the etcd of this host. Throws only if the input is unreadable. */
-export async function upgradeCheck(
-  input: string | undefined,
-  options: UpgradeCheckOptions,
-  context: Context,
-): Promise<UpgradeCheckResult> {
-  const { targetVersion: to, configFile } = options;
-  const question = { ...readHostOptions(options, context.environment), path: input, configFile, to };
-  const { path, walDir, source, release, config } = readUpgradeSubject(question);
-  if (source !== undefined) context.notice?.(`using the settings in ${source}`, 'routine');
-  const server = {
-    to,
-    release,
-    access: options,
-    walDir: options.walDir ?? walDir,
-    quotaBytes: options.quotaBackendBytes ?? config?.quotaBytes ?? 0,
-    learnersMax: options.maxLearners ?? config?.learnersMax ?? 1,
-    skipsV2Check: config?.skipsV2Check,
-  };
-  const result = await checkUpgrade(path, server, context);
-  if (config) {
-    const findings = [...result.findings, ...config.findings.map(findingJson)];
-    return {
-      ...result,
-      verdict: findings.some(countsAsDamage) ? 'not-ready' : result.verdict,
-      findings,
-      warnings: [...result.warnings, ...listWarnings(config.findings)],
-      checked: [...result.checked, 'settings'],
-    };
-  }
-  const lost = result.from && describeLostFlags(result.from, to);
-  const flags = lost ? `; on the command line, etcd ${to} rejects ${lost}` : '';
-  return { ...result, notChecked: [...result.notChecked, `settings (${flagText('config-file')}${flags})`] };
-}
-
-function listWarnings(findings: readonly Finding[]): string[] {
-  return findings
-    .filter(({ severity, hint }) => severity !== 'note' || hint !== undefined)
-    .map(({ message }) => message);
+/** Returns the message of each finding that asks for something. */
+export function warningsOfFindings(findings: ReadonlyArray<Finding | FindingJson>): string[] {
+  return findings.filter(({ severity, hint }) => severity !== 'note' || hint).map(({ message }) => message);
 }
 
 const levelObstacle = (path: string): Finding => ({
@@ -203,7 +116,11 @@ export async function checkUpgrade(
   const situation: Situation = { path, input, walDir, from: from ?? (older ? VERSIONS[0]! : to), to, canFix };
   const quotaBytes = quota === 0 ? DEFAULT_QUOTA : quota;
   const memberCount = whole && currentCluster(whole.state).members.length;
-  const isAgreed = !whole || !isProvisional(parseVersion(currentCluster(whole.state).clusterVersion ?? ''));
+  const agreed = (whole && currentCluster(whole.state).clusterVersion) ?? '';
+  const isAgreed = !isProvisional(parseVersion(agreed));
+  // This member may already run a later version than its peers.
+  const ofPeers = memberCount !== 1 ? knownVersion(agreed) : undefined;
+  const oldest = ofPeers && compareVersions(ofPeers, to) < 0 ? ofPeers : from;
   const ask = (other: Version): ShellText =>
     sh`etcdkit upgrade check ${argument(path)} --to ${argument(other)}`;
   const lasting = judgeState(read, data.alarms ?? schema.alarms, { to, quotaBytes });
@@ -214,8 +131,8 @@ export async function checkUpgrade(
     ...judgeFiles(read, situation, { learnersMax, skipsV2Check, release: targetRelease }),
     ...lasting,
     ...(older === undefined ? [] : [judgeOlder(older, to)]),
-    ...(from && memberCount !== undefined
-      ? judgeOrder({ from, to, memberCount, release, isAgreed }, ask)
+    ...(oldest && memberCount !== undefined
+      ? judgeOrder({ from: oldest, to, memberCount, release, isAgreed }, ask)
       : []),
   ];
   // The remedies for the obstacles refuse damaged data.
@@ -230,6 +147,7 @@ export async function checkUpgrade(
     running: isRunning,
     from: from ?? null,
     to,
+    toRelease: targetRelease ?? null,
     findings: findings.map((finding) => findingJson({ ...finding, where: { file: path, ...finding.where } })),
     checked: [
       ...(isSchemaRead ? IN_DATABASE : []),
@@ -244,10 +162,14 @@ export async function checkUpgrade(
     clusterVersion: schema.clusterVersion ?? null,
     storageVersion: schema.storageVersion ?? null,
     consistentIndex: schema.consistentIndex ?? null,
+    memberId: whole ? formatId(whole.nodeId) : null,
     memberCount: memberCount ?? null,
     sizeBytes: read.sizeBytes,
     quotaBytes: quotaBytes < 0 ? null : quotaBytes,
-    warnings: listWarnings(findings),
+    members: [],
+    complete: false,
+    steps: [],
+    warnings: warningsOfFindings(findings),
   };
 }
 

@@ -52,6 +52,10 @@ const SETTINGS = {
       'Go back to the newer version. To downgrade the data instead, see "etcdkit runbook failed-upgrade".',
     avoid: 'Do not delete the data: the old version cannot join a newer cluster.',
   },
+  'other-program': {
+    summary: 'etcd runs another version than its next start will',
+    advice: 'Before etcd restarts, run etcdkit upgrade check with the installed version as --to.',
+  },
   'client-url': {
     summary: 'the API server calls a URL on which etcd does not listen',
     advice: (place) => `Correct listen-client-urls in ${place}, or --etcd-servers of the API server.`,
@@ -305,6 +309,16 @@ const CLUSTER = {
     summary: 'the other members call this one at a URL on which it does not listen',
     advice: (place) => `Correct listen-peer-urls or initial-advertise-peer-urls in ${place}.`,
     avoid: 'Do not remove and add the member: it can keep its data.',
+  },
+  'version-gap': {
+    summary: 'the versions of the members do not fit together',
+    advice:
+      'Upgrade the oldest members next, or put back the previous version on the newest, as in "etcdkit runbook upgrade".',
+    avoid: KEEP_DATA,
+  },
+  'downgrade-enabled': {
+    summary: 'a downgrade is enabled, so the cluster version cannot rise',
+    advice: 'Install that version on one member at a time, or run etcdkit ctl --host downgrade cancel.',
   },
   'peer-untrusted': {
     summary: 'this member has no quorum, because certificates are rejected',

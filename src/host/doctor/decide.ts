@@ -21,6 +21,7 @@ import {
 import type { DoctorReport } from './report.ts';
 import { proveLeaderChanges, proveSlowSyncs } from './slowness.ts';
 import { describeQuota, isFullOfLiveKeys, isNearQuota, quotaShareOf } from './space.ts';
+import { proveDowngrade, proveMisfits, proveOtherProgram } from './versions.ts';
 
 export type PlannedStep =
   | { do: GatedAction | 'check-again' }
@@ -216,6 +217,7 @@ const TABLE: readonly Row[] = [
     ({ facts }) => facts.deadUrl !== undefined && [`the cluster has ${facts.deadUrl} for this member`],
     'update-url',
   ],
+  ['version-gap', (model) => !hasLeader(model.facts) && proveMisfits('skips')(model)],
   [
     'peer-untrusted',
     (model) =>
@@ -321,6 +323,9 @@ const provePeerLearners = ({ members, entry }: ClusterModel): string[] =>
 /** The warnings about a cluster that serves. */
 const WARNINGS: readonly Row[] = [
   ['peer-down', provePeersDown],
+  ['version-gap', proveMisfits('skips', 'patch')],
+  ['other-program', proveOtherProgram],
+  ['downgrade-enabled', proveDowngrade],
   ['never-started', proveNeverStarted],
   ['two-voters', proveTwoVoters],
   ['peer-learner', provePeerLearners],

@@ -12,6 +12,7 @@ import {
 } from './model.ts';
 import type { Cause, DoctorReport, MemberRow } from './report.ts';
 import { adviceFor, describeSteps } from './steps.ts';
+import { releaseOf } from './versions.ts';
 
 export interface Diagnosis extends DoctorReport {
   facts: DoctorFacts;
@@ -55,7 +56,8 @@ function describeUnread({ host: { dataDir, dataOnlyHint }, peers }: DoctorFacts)
   ];
 }
 
-function roleOf(status: MemberStatus | undefined, isLearner: boolean | undefined): string | undefined {
+/** Returns the role of a member that has answered. */
+export function roleOf(status: MemberStatus | undefined, isLearner: boolean | undefined): string | undefined {
   if (status?.role === 'none') return 'no leader';
   return status && (isLearner ? 'learner' : status.role);
 }
@@ -68,6 +70,7 @@ function ownRow({ facts, entry }: ClusterModel): MemberRow {
     isHere: true,
     state: roleOf(status, entry?.isLearner) ?? silence,
     problem: status ? problem : problem && `its client port: ${problem}`,
+    release: releaseOf(facts),
     clusterId: store.clusterId,
     revision: (status ?? store).revision || undefined,
     hash: status?.hash?.value,
@@ -86,6 +89,7 @@ function peerRow(peer: PeerFacts, model: ClusterModel): MemberRow {
     state:
       roleOf(status, entry?.isLearner) ?? (entry && hasNeverStarted(entry, model) ? 'never started' : state),
     problem,
+    release: releaseOf(peer),
     clusterId,
     revision: status?.revision,
     hash: status?.hash?.value,

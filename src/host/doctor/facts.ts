@@ -74,7 +74,11 @@ const STATUS = z.object({
   hash: z.optional(z.object({ range: text, value: count })),
 });
 
+/** The release of a running member, such as `3.6.5`, and the version on which its cluster has agreed. */
+const VERSIONS = { release: z.optional(text), clusterVersion: z.optional(text) };
+
 const PEER = z.object({
+  ...VERSIONS,
   url: text,
   /** The result at the peer port. `expired` is a server whose own certificate has expired. */
   reach: z.enum(['answers', 'untrusted', 'expired', 'silent']),
@@ -106,6 +110,10 @@ const STORE = z.object({
   damage: z.optional(
     z.object({ id: z.enum(['database-damaged', 'wal-damaged', 'entries-lost']), proof: texts }),
   ),
+  /** The target of an enabled downgrade. */
+  downgradeTo: z.optional(text),
+  /** The oldest version that can start from the data, if the installed one is older. */
+  neededVersion: z.optional(text),
   /** A missing mount, whose revision is 0, or a directory nearby with later data of this member. */
   betterCopy: z.optional(z.object({ path: text, revision: count })),
   /** Whether the data ends with the running process. */
@@ -220,11 +228,13 @@ const SETTINGS = z.object({
   initialClusterState: z.optional(z.enum(['new', 'existing'])),
   isForced: flag,
   hasAutoCompaction: flag,
-  /** Minor version of the image or the program. */
+  /** Minor version of the image or the program, and its patch release. */
   minor: count,
+  release: z.optional(text),
 });
 
 export const FACTS = z.object({
+  ...VERSIONS,
   /** Time of the observation, such as `20270104T041624`. */
   time: text.check(z.regex(/^\d{8}T\d{6}$/)),
   host: HOST,

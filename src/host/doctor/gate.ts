@@ -20,6 +20,7 @@ import {
   nameOfPeer,
   votersIn,
 } from './model.ts';
+import { wouldSkipVersion } from './versions.ts';
 
 export type GatedAction =
   | 'start'
@@ -106,10 +107,7 @@ export const NEEDS = {
   },
 
   /** A member announces its version with a request at which much older members panic. */
-  version({ facts: { settings }, peers }) {
-    const isTooNew = peers.some(({ status }) => status?.minor && settings.minor > status.minor + 1);
-    return isTooNew && 'its etcd is two or more versions newer than that of a peer';
-  },
+  version: (model) => wouldSkipVersion(model) && 'its etcd is two or more versions newer than that of a peer',
 
   othersServe(model) {
     const { serving, quorum, members, entry, peers } = model;

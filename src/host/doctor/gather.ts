@@ -158,6 +158,8 @@ function factsOf(seen: Observation, { peerUrls, isCompareAsked }: GatherOptions)
     host: hostFactsOf(seen),
     settings: settingsOf(seen),
     isRunning,
+    release: own.peerAnswer?.release ?? own.metrics?.release,
+    clusterVersion: own.peerAnswer?.clusterVersion,
     unobserved: findUnobserved(seen, local),
     isOnlyEndpoint: machine?.isOnlyEndpoint ?? false,
     // A command needs a URL that the certificate of the server is valid for.
@@ -214,6 +216,7 @@ function settingsOf(seen: Observation): DoctorFacts['settings'] {
     isForced: isSwitchedOn(settings, 'force-new-cluster'),
     hasAutoCompaction: /[1-9]/.test(settingText(settings, 'auto-compaction-retention')),
     minor: seen.version?.minor ?? 0,
+    release: seen.version?.release,
   };
 }
 

@@ -19,6 +19,8 @@ export interface MemberRow {
   /** The role or the condition, such as `leader`, `no leader` or `not running`. */
   state: string;
   problem: string | undefined;
+  /** The release that it runs. */
+  release: string | undefined;
   clusterId: string | undefined;
   revision: number | undefined;
   hash: number | undefined;

@@ -286,6 +286,8 @@ function adviseOnUnstarted(model: ClusterModel): string {
 
 /** The remedies that depend on the facts. They replace the fixed ones. */
 const MEASURED_ADVICE: Partial<Record<CauseId, (model: ClusterModel) => string | undefined>> = {
+  'binary-too-old': ({ facts: { store } }) =>
+    store.neededVersion && `Install etcd ${store.neededVersion} on this host: it can start from this data.`,
   'disk-full': adviseOnDisk,
   'low-disk': adviseOnDisk,
   'never-started': adviseOnUnstarted,

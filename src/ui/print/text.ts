@@ -9,7 +9,7 @@ import { type Hint, listSteps, type Sentence, step, type Step, toSteps } from '.
 const WIDTH_MAX = 100;
 /** On a narrower terminal, the labels of a report would leave no room for its text. */
 const WIDTH_MIN = 40;
-const LABEL_WIDTH = 13;
+export const LABEL_WIDTH = 13;
 /** A word with the spaces before it. Quoted text is data, and counts as one word. */
 const WORD = / *(?:"(?:\\.|[^"\\]){0,80}"|[^ ])+/g;
 

@@ -6,7 +6,7 @@ import { blocksIn, readPage } from '../../support/pages.ts';
 
 test('keeps the commands of each runbook, and wraps its sentences', async () => {
   for (const name of runbook.operands.words!) {
-    const page = readPage(`docs/guides/runbooks/${name}.md`);
+    const page = readPage(`docs/guides/${name === 'upgrade' ? '' : 'runbooks/'}${name}.md`);
     const { stdout } = await runCommand(['runbook', name]);
     assert.deepEqual(blocksIn(stdout, 'sh'), blocksIn(page, 'sh'));
     const prose = stdout.replaceAll(/^```[^]*?^```$/gm, '');

@@ -4,14 +4,11 @@ import { join } from 'node:path';
 import test from 'node:test';
 import { encodeMember } from '../../../src/format/proto/member-json.ts';
 import { plainContext } from '../../../src/context.ts';
-import {
-  checkUpgrade,
-  type TargetServer,
-  type UpgradeCheckResult,
-} from '../../../src/commands/upgrade-check/upgrade-check.ts';
+import { checkUpgrade, type TargetServer } from '../../../src/commands/upgrade-check/upgrade-check.ts';
 import { fixture, unpacked } from '../../support/fixtures.ts';
 import { copyFixture, editRows, endOf, treeOf } from '../../support/member-copy.ts';
 import { scratch } from '../../support/scratch.ts';
+import type { UpgradeCheckResult } from '../../../src/commands/upgrade-check/types.ts';
 
 const check = (
   path: string,

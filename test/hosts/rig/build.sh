@@ -107,10 +107,15 @@ write_etcd_image() {
 
 # Shares etcd and etcdctl 3.6, and an image of etcd. That of 3.7 lies apart, because the nodes import all other images.
 share_etcd() {
+  local version
   write_etcd_image "$SHARE/images" 3.6
   write_etcd_image "$SHARE/upgrade" 3.7
   install "$ORACLES/3.6/oracle" "$SHARE/bin/etcd"
   ln -f "$SHARE/bin/etcd" "$SHARE/bin/etcdctl"
+  node "$PROJECT/dist/test/oracle/build.js" 3.5
+  for version in 3.5 3.6 3.7; do
+    install -D "$ORACLES/$version/oracle" "$SHARE/upgrade/$version/etcd"
+  done
 }
 
 # Shares the release archive, and the binary in it.

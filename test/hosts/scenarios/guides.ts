@@ -79,12 +79,11 @@ export const deletedNamespace: Scenario = {
 export const upgrade: Scenario = {
   name: 'upgrade',
   title: 'takes the members from etcd 3.6 to 3.7, one at a time',
-  async run({ h1, hosts }, operator) {
-    for (const host of hosts) await follow(operator, host, 'checkUpgrade');
-    await follow(operator, h1, 'backUpBeforeUpgrade');
+  async run({ hosts }, operator) {
     for (const host of hosts) {
+      await follow(operator, host, 'checkUpgrade');
       await host.run('upgrade_etcd');
-      await follow(operator, host, 'checkUpgraded');
+      await follow(operator, host, 'checkUpgrade');
     }
   },
 };

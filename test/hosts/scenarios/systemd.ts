@@ -44,6 +44,7 @@ import {
   zeroedPage,
 } from './replace.ts';
 import { stopOnFullDisk } from './stops.ts';
+import { rollingUpgrade } from './upgrade.ts';
 
 const expiredCertificates: Scenario = {
   name: 'expired-certificates',
@@ -177,4 +178,6 @@ export const SYSTEMD_SCENARIOS: readonly Scenario[] = [
   // This one is last, because a new member would replay its writes and raise the alarm again.
   nospace,
   liveKeys,
+  // The other scenarios need Debian's etcd.
+  rollingUpgrade,
 ];

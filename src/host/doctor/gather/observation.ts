@@ -7,7 +7,7 @@ import {
   readMemberSummary,
   withRaftMembers,
 } from '../../../datadir/summary.ts';
-import { type MinorVersion, parseVersion } from '../../../store/versions.ts';
+import { parseVersion } from '../../../store/versions.ts';
 import { dialUrlOf, dialUrlsOf, type PairFile, readPairFiles } from '../../certificates.ts';
 import { dataDirOf, type Host, hostWalDirOf } from '../../host.ts';
 import { ownUrlsOf } from '../../listeners.ts';
@@ -26,6 +26,7 @@ import {
 import { initialMembersOf, settingList } from '../../settings/launch.ts';
 import { readReplaced } from '../../replaced.ts';
 import { formatId } from '../../../format/ids.ts';
+import type { InstalledVersion } from '../../program.ts';
 import { type NearbyMember, readNearbyMembers } from './nearby.ts';
 import { guessNeighbourUrls } from './neighbours.ts';
 import {
@@ -65,7 +66,7 @@ export interface Observation extends PeerResults {
   nowMs: number;
   /** Time before the first request. */
   beganMs: number;
-  version: MinorVersion | undefined;
+  version: InstalledVersion | undefined;
   /** Undefined for the files of another machine. No member is asked then. */
   machine: MachineFacts | undefined;
   isRunning: boolean;

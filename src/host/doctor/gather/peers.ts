@@ -144,9 +144,9 @@ function atHostOf(peerUrl: string, clientUrl: string): string {
 }
 
 /** Returns the answer of the best client URL at which that member answers. */
-async function askClientUrls(
-  member: Member,
-  settings: EtcdSettings,
+export async function askClientUrls(
+  member: Pick<Member, 'id' | 'peerUrls' | 'clientUrls'>,
+  settings: EtcdSettings | undefined,
   access: ProbeAccess,
 ): Promise<StatusAnswer> {
   const urls = member.clientUrls.map((url) => atHostOf(member.peerUrls[0] ?? '', url));
@@ -174,7 +174,7 @@ async function describePeer(
   const { url, members = [], clusterId, distrust, failure } = answer;
   const reach = reachOf(answer);
   const member = (answer.members ?? data.schema?.members)?.find(({ peerUrls }) => peerUrls.includes(url));
-  const { status, problem } = member ? await askClientUrls(member, settings, access.client) : {};
+  const { status, metrics, problem } = member ? await askClientUrls(member, settings, access.client) : {};
   if (status?.reads && reach === 'answers') status.isDowngrading = await askDowngrade(url, access.peer);
   const { memberId } = data;
   const isUnlisted = clusterId === data.clusterId && members.every(({ id }) => id !== memberId);
@@ -188,6 +188,8 @@ async function describePeer(
     clusterId: clusterId === undefined ? undefined : formatId(clusterId),
     members: members.map(toListedMember),
     knowsUs: relation === 'removed' ? relation : hasNeverKnown ? 'never' : undefined,
+    release: answer.release ?? metrics?.release,
+    clusterVersion: answer.clusterVersion,
     status,
   };
 }

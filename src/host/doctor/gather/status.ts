@@ -31,15 +31,15 @@ interface StatusQuestion {
   clientUrl: string;
   /** A port of the metrics answers even while the client port waits for a quorum. */
   metricsUrl?: string | undefined;
-  /** The settings of this host. The other members are assumed to have the same APIs. */
-  settings: EtcdSettings;
+  /** The settings of this host, if it has a member. The other members are assumed to have the same APIs. */
+  settings: EtcdSettings | undefined;
 }
 
 /** With the v2 API, `/health` sends a request through raft, at which a later etcd can panic. etcd 3.4 always does that. */
-function mayHealthWrite({ release = '' }: MemberMetrics, settings: EtcdSettings): boolean {
+function mayHealthWrite({ release = '' }: MemberMetrics, settings: EtcdSettings | undefined): boolean {
   const version = knownVersion(release);
   if (!version || !isSupportedVersion(version)) return true;
-  return isKnownTo(version, 'enable-v2') && isSwitchedOn(settings, 'enable-v2');
+  return isKnownTo(version, 'enable-v2') && (!settings || isSwitchedOn(settings, 'enable-v2'));
 }
 
 export async function askStatus(question: StatusQuestion, access: ProbeAccess): Promise<StatusAnswer> {

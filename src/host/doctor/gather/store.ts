@@ -22,6 +22,7 @@ import { dataDirOf, hostWalDirOf, settingPath } from '../../host.ts';
 import { findUnmounted } from '../../mounts.ts';
 import { settingText } from '../../settings/launch.ts';
 import type { DoctorFacts, LocalFault, StoreFacts } from '../facts.ts';
+import { isNewer } from '../../../datadir/upgrade.ts';
 import { isUnusedRestore, type NearbyMember } from './nearby.ts';
 import type { Observation } from './observation.ts';
 import { toListedMember } from './peers.ts';
@@ -59,6 +60,7 @@ export function storeOf(seen: Observation, local: readonly LocalFault[]): StoreF
     revision,
     index: data.schema?.consistentIndex ?? 0,
     term: version && TRAITS[version].storesTerm ? term : 0,
+    downgradeTo: data.schema?.downgrade?.isEnabled ? data.schema.downgrade.targetVersion : undefined,
     betterCopy: findCopy(seen, { hasKeys, local }),
     isUnsaved: seen.isRunning && local.some(({ id }) => id === 'data-detached' || id === 'data-off-volume'),
   };
@@ -104,8 +106,12 @@ export async function addVerification(
   const { store } = facts;
   store.damage = damageIn(report, seen) ?? findLostEntries(report, seen);
   const obstacle = report.starts.find((one) => version && one.version === formatMinor(version))?.obstacle;
-  if (obstacle !== undefined && !store.damage && !isRunning && store.wal !== 'absent')
-    facts.local.push({ id: 'data-incompatible', level: 'cause', proof: [obstacle] });
+  if (obstacle !== undefined && !store.damage && !isRunning && store.wal !== 'absent') {
+    const oldest = report.starts.find((one) => one.obstacle === undefined)?.version;
+    if (oldest && isNewer(oldest, version!)) store.neededVersion = oldest;
+    const id = store.neededVersion ? 'binary-too-old' : 'data-incompatible';
+    facts.local.push({ id, level: 'cause', proof: [obstacle] });
+  }
   if (isRunning) return;
   if (report.verdict === 'CHANGED WHILE READ') facts.unobserved ??= CRASH_LOOP;
   // The full check ends at a database that it cannot open, and damage can hide the last revisions from the tree.

@@ -78,6 +78,33 @@ has_started() {
   [ "$(last_start)" != "$(</run/etcd-start)" ] && { [ "$state" != start ] || pidof -q etcd; }
 }
 
+# Replaces the program of etcd, as a package does: install_release 3.6
+install_release() {
+  install "/rig/upgrade/$1/etcd" /usr/bin/etcd.new
+  mv /usr/bin/etcd.new /usr/bin/etcd
+}
+
+# Writes keys through any member for at most 20 minutes, and lists the acknowledged ones in ~/acknowledged.
+write_keys() {
+  local urls key
+  urls=$(ctl member list -w json | jq -r '[.members[].clientURLs[0]] | join(",")')
+  for key in /writer/{1..12000}; do
+    /rig/bin/etcdctl "${TLS_FLAGS[@]}" --endpoints "$urls" put "$key" x && echo "$key" >>~/acknowledged
+    sleep 0.1
+  done
+}
+
+start_writer() {
+  quietly systemd-run --unit writer -p RuntimeMaxSec=20min --setenv HOME="$HOME" --working-directory "$HOME" \
+    bash -c 'source rig.sh; write_keys'
+}
+
+# Prints the acknowledged keys.
+stop_writer() {
+  systemctl stop writer
+  cat ~/acknowledged
+}
+
 add_bad_flag() {
   echo 'DAEMON_ARGS="--no-such-flag=1"' >>"$SETTINGS"
 }

@@ -1,0 +1,134 @@
+/** Judges the restart of one member against its running cluster, and names the next step of a rolling upgrade. */
+import { joinWithAnd, plural } from '../../base/text/humanize.ts';
+import { argument, sh, type ShellText } from '../../base/text/shell.ts';
+import { hinted, type Step, step } from '../../base/text/step.ts';
+import type { Finding } from '../../errors.ts';
+import { agreedMinorOf, findMisfit, minorOf } from '../../host/version-rules.ts';
+import { flagText } from '../../ui/flags.ts';
+import type { Survey, SurveyedMember } from './survey.ts';
+import { hasReached, type UpgradeTarget } from './target.ts';
+
+/** The member whose files were checked. */
+export interface OwnMember {
+  id: string;
+  isRunning: boolean;
+  /** The release that its next start runs, if that is known. */
+  installed: string | undefined;
+  /** The step that installs a release, and starts it. */
+  install(release: string): Step;
+  backupDir: string;
+}
+
+export interface Rollout {
+  survey: Survey;
+  target: UpgradeTarget;
+  own: OwnMember | undefined;
+  /** Returns this check for another version. */
+  ask(version: string): ShellText;
+  /** The flags that lead another command to this cluster. */
+  accessFlags: ShellText;
+}
+
+const serves = ({ status }: SurveyedMember): boolean => status?.reads === true;
+/** Its peer port answers, but a firewall or a missing certificate hides its state. */
+const isHidden = ({ status, release }: SurveyedMember): boolean => !status && release !== undefined;
+const namesOf = (members: readonly SurveyedMember[]): string => joinWithAnd(members.map(({ name }) => name));
+const releaseText = ({ to, release }: UpgradeTarget): string => release ?? to;
+
+/** Returns the findings about the order of versions. */
+export function judgeVersions(rollout: Rollout): Finding[] {
+  const { survey, target, own } = rollout;
+  const fatal = (code: Finding['code'], message: string, hint: Step): Finding[] => [
+    { code, severity: 'fatal', where: {}, message, ...hinted(hint) },
+  ];
+  const misfit = findMisfit(releaseText(target), survey);
+  if (misfit?.kind === 'older') {
+    const enable = sh`etcdctl downgrade enable ${argument(misfit.next)}`;
+    return fatal('upgrade.cluster-version', misfit.message, step('start the downgrade first', enable));
+  }
+  if (misfit) {
+    const hint = step(`take every member to ${misfit.next} first`, rollout.ask(misfit.next));
+    return fatal(misfit.kind === 'skips' ? 'upgrade.order' : 'upgrade.patch', misfit.message, hint);
+  }
+  const isOther = own?.installed !== undefined && minorOf(own.installed) !== minorOf(target.to);
+  const installed = isOther ? findMisfit(own.installed!, survey) : undefined;
+  if (!installed) return [];
+  const message = `this host has etcd ${own!.installed} installed, which must not start: ${installed.message}`;
+  return fatal(
+    'upgrade.installed',
+    message,
+    step(`install etcd ${releaseText(target)} before etcd restarts`),
+  );
+}
+
+/** Returns the findings about the quorum during a restart of this member. A note `upgrade.peers` means that it is unknown. */
+export function judgeQuorum({ survey, own }: Rollout): Finding[] {
+  const voters = survey.members.filter(({ isLearner }) => !isLearner);
+  const others = voters.filter(({ id }) => id !== own?.id);
+  if (!own?.isRunning || others.length === voters.length) return [];
+  const quorum = Math.floor(voters.length / 2) + 1;
+  if (others.length < quorum) {
+    const message = `a cluster of ${plural(voters.length, 'voter')} serves no client while this member restarts`;
+    const hint = 'choose a time at which that is acceptable';
+    return [{ code: 'upgrade.quorum', severity: 'note', where: {}, message, hint }];
+  }
+  const servingCount = others.filter(serves).length;
+  if (servingCount >= quorum) return [];
+  const hidden = others.filter(isHidden);
+  if (servingCount + hidden.length >= quorum)
+    return [unaskedPeers(`no client port of ${namesOf(hidden)} answers this host`)];
+  const down = others.filter((member) => !serves(member) && !isHidden(member));
+  const message = `a restart of this member would end the quorum of ${quorum}, because ${namesOf(down)} cannot serve`;
+  const hint = step(`first run this on the host of ${down[0]!.name}`, sh`etcdkit doctor`);
+  return [{ code: 'upgrade.quorum', severity: 'fatal', where: {}, message, ...hinted(hint) }];
+}
+
+export const unaskedPeers = (reason: string): Finding => ({
+  code: 'upgrade.peers',
+  severity: 'note',
+  where: {},
+  message: `the other members were not checked: ${reason}`,
+  hint: `pass ${flagText('endpoints')} of this cluster, with its TLS files or login`,
+});
+
+/** Returns whether every member runs the target, and the cluster has adopted its version. */
+export function isComplete({ survey, target }: Pick<Rollout, 'survey' | 'target'>): boolean {
+  const isAdopted = (agreedMinorOf(survey) ?? minorOf(target.to)) === minorOf(target.to);
+  const isDone = (member: SurveyedMember): boolean =>
+    hasReached(member.release, target) && member.status?.role !== 'none';
+  return isAdopted && survey.members.every(isDone);
+}
+
+/** Returns the steps after a check without obstacles. A member that is down comes first, and the leader last. */
+export function planSteps(rollout: Rollout): Step[] {
+  const { survey, target, own } = rollout;
+  const version = releaseText(target);
+  const again = rollout.ask(version);
+  if (isComplete(rollout)) return [step(`all members run etcd ${version}: the upgrade is complete`)];
+  const isOwn = ({ id }: SurveyedMember): boolean => id === own?.id;
+  const isDown = (member: SurveyedMember): boolean =>
+    !serves(member) && !isHidden(member) && !(member.isLearner && member.status?.role === 'follower');
+  const rank = (member: SurveyedMember): number => {
+    if (isOwn(member) && !own!.isRunning) return 0;
+    if (isDown(member)) return 1;
+    if (member.status?.role === 'leader') return 4;
+    return isOwn(member) ? 2 : 3;
+  };
+  const pending = survey.members.filter((member) => !hasReached(member.release, target) || isDown(member));
+  const [next] = pending.toSorted((a, b) => rank(a) - rank(b) || a.name.localeCompare(b.name));
+  if (!next) return [step('the cluster adopts the version within seconds; check again', again)];
+  if (rank(next) === 1) return [step(`${next.name} cannot serve; on its host, run`, sh`etcdkit doctor`)];
+  if (!isOwn(next)) {
+    const isLeading = pending.some((member) => isOwn(member) && member.status?.role === 'leader');
+    const reason = isLeading ? 'this member leads, so it comes last; ' : '';
+    const check = sh`etcdkit upgrade check --to ${argument(version)}`;
+    return [step(`${reason}next is ${next.name}; on its host, run`, check)];
+  }
+  const isFirst = own!.isRunning && pending.length === survey.members.length;
+  const backup = sh`etcdkit backup ${argument(own!.backupDir)}${rollout.accessFlags}`;
+  return [
+    ...(isFirst ? [step('save a backup', backup)] : []),
+    own!.install(version),
+    step('check again', again),
+  ];
+}

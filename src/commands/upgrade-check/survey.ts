@@ -1,0 +1,102 @@
+/** Asks the members of a running cluster for their versions and roles: from its host, or through endpoints. */
+import { createLookup } from '../../client/lookup.ts';
+import { type EndpointOptions, withClient } from '../../client/with-client.ts';
+import type { Context } from '../../context.ts';
+import { ToolError } from '../../errors.ts';
+import { formatId } from '../../format/ids.ts';
+import type { MemberStatus } from '../../host/doctor/facts.ts';
+import { gatherFacts } from '../../host/doctor/gather.ts';
+import { askClientUrls } from '../../host/doctor/gather/peers.ts';
+import { askVersions, type ProbeAccess } from '../../host/doctor/gather/probes.ts';
+import { modelOf, nameOfMember } from '../../host/doctor/model.ts';
+import { lowestClusterVersion, releaseOf } from '../../host/doctor/versions.ts';
+import type { Host } from '../../host/host.ts';
+import type { ClusterVersions } from '../../host/version-rules.ts';
+import { readPairFile } from '../../host/certificates.ts';
+import type { MemberMessage } from '../../format/proto/cluster-service.ts';
+
+/** Deadline of each request. */
+export const TIMEOUT_MS = 5000;
+
+export interface SurveyedMember {
+  id: string;
+  name: string;
+  release: string | undefined;
+  isLearner: boolean;
+  /** Undefined if its client port has not answered. Its peer port may still have told its release. */
+  status: MemberStatus | undefined;
+  /** The reason why it has no status, or serves no read. */
+  problem: string | undefined;
+}
+
+export interface Survey extends ClusterVersions {
+  members: SurveyedMember[];
+}
+
+/** Asks as `doctor` does. Returns undefined if no member of this host's cluster runs. */
+export async function surveyFromHost(host: Host, context: Context): Promise<Survey | undefined> {
+  const options = { timeoutMs: TIMEOUT_MS, peerUrls: [], isCompareAsked: false, depth: 'answers' } as const;
+  const facts = await gatherFacts(host, options, context);
+  const { members, entry, peers, data } = modelOf(facts);
+  if (data !== 'own' || !entry || (!facts.isRunning && peers.length === 0)) return undefined;
+  const surveyed = members.map((member): SurveyedMember => {
+    const isAt = ({ url }: { url: string }): boolean => member.peerUrls.includes(url);
+    const answer = member === entry ? facts : peers.find(isAt);
+    const outsider = facts.peers.find(isAt);
+    return {
+      id: member.id,
+      name: nameOfMember(member),
+      release: answer && releaseOf(answer),
+      isLearner: member.isLearner,
+      status: answer?.status,
+      problem: (answer ?? outsider)?.problem,
+    };
+  });
+  return { clusterVersion: lowestClusterVersion([facts, ...peers]), members: surveyed };
+}
+
+/** Lists the members at one endpoint. Throws `upgrade.peers` if they lack `memberId`. */
+function listMembers(
+  server: EndpointOptions,
+  memberId: string | undefined,
+  { signal }: Context,
+): Promise<MemberMessage[]> {
+  return withClient({ ...server, fallbacks: [] }, signal, async (client) => {
+    const { members } = await client.call('MemberList', {}, { timeoutMs: TIMEOUT_MS });
+    if (memberId === undefined || members.some(({ id }) => formatId(id) === memberId)) return members;
+    throw new ToolError('upgrade.peers', `the cluster of ${server.endpoint} does not have this member`);
+  });
+}
+
+/** Takes the members from the first endpoint that lists `memberId`, and asks each of them. Throws the first error. */
+export async function surveyEndpoints(
+  server: EndpointOptions,
+  memberId: string | undefined,
+  context: Context,
+): Promise<Survey> {
+  const { certFile, keyFile } = server;
+  const { signal } = context;
+  const endpoints = [server.endpoint, ...(server.fallbacks ?? [])];
+  const answers = await Promise.allSettled(
+    endpoints.map((endpoint) => listMembers({ ...server, endpoint }, memberId, context)),
+  );
+  const list = answers.find((answer) => answer.status === 'fulfilled')?.value;
+  if (!list) throw (answers[0] as PromiseRejectedResult).reason;
+  const access: ProbeAccess = {
+    pairs: certFile === undefined ? [] : [readPairFile('operator', [certFile, keyFile])],
+    timeoutMs: TIMEOUT_MS,
+    signal,
+    lookup: createLookup(TIMEOUT_MS),
+    connectTo: server.connectTo,
+  };
+  const members = await Promise.all(
+    list.map(async (member) => {
+      const { status, metrics, problem } = await askClientUrls(member, undefined, access);
+      const id = formatId(member.id);
+      const { clusterVersion } = status ? await askVersions(status.clientUrl, access) : {};
+      const { name, isLearner } = member;
+      return { id, name: name || id, release: metrics?.release, clusterVersion, isLearner, status, problem };
+    }),
+  );
+  return { clusterVersion: lowestClusterVersion(members), members };
+}
