@@ -30,6 +30,7 @@ const DOCUMENTS = [
   'CONTRIBUTING.md',
   'SECURITY.md',
   'docs',
+  'packaging/defrag',
   'packaging/nightly',
 ];
 const { operands, gzipLevel } = readArguments();

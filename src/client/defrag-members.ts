@@ -1,4 +1,5 @@
 /** Defragments the members of a running cluster one at a time, so that at most one of them is blocked. */
+import { setTimeout } from 'node:timers/promises';
 import { ToolError } from '../errors.ts';
 import { formatId } from '../format/ids.ts';
 import type { MemberMessage } from '../format/proto/cluster-service.ts';
@@ -6,10 +7,12 @@ import { ALARM_ACTION, ALARM_NAMES } from '../format/proto/rpcpb.ts';
 import { RpcError, STATUS } from '../rpc/status.ts';
 import { step } from '../base/text/step.ts';
 import { sh } from '../base/text/shell.ts';
+import { atHostOf } from '../format/urls.ts';
 import type { Client } from './client.ts';
 
 /** Default time in which a member must serve reads again. */
-const RECOVERY_MS = 60_000;
+const RECOVERY_MS = 300_000;
+const RETRY_MS = 200;
 
 const STOPPED = 'so no further member is defragmented';
 const WAIT_HINT = 'wait until `endpoint health --cluster` passes, then try again';
@@ -50,32 +53,78 @@ async function defragEndpoint(client: Client, endpoint: string, timeoutMs?: numb
   }
 }
 
+export interface ClusterDefragOptions {
+  /** The members to defragment. Defaults to all voters, because etcd rejects the request at a learner. */
+  members?: readonly MemberMessage[] | undefined;
+  /** Whether to call {@link assertHealthy} before each member, and to stop at the first failure. */
+  isStrict?: boolean | undefined;
+  /** Limit of each defragmentation and each wait. Without it, a defragmentation may take any time. */
+  timeoutMs?: number | undefined;
+  /** Enables the move of the leadership. Receives the endpoint of the new leader, or undefined if no voter is fit. */
+  onLeaderTurn?: ((successor: string | undefined) => void) | undefined;
+}
+
 /**
- * Defragments every member once, the leader last. An unreachable member is reported and skipped. Throws if a member
- * does not serve reads afterwards, because it may still be blocked. `timeoutMs` limits each defragmentation and each
- * wait; without it, a defragmentation may take any time.
+ * Defragments each member once, the leader last. An unreachable member is reported and skipped. Throws if a member does
+ * not catch up afterwards, because it may still be blocked, or if the leadership cannot be moved to a fit voter.
  */
-export async function* defragMembers(client: Client, timeoutMs?: number): AsyncGenerator<MemberDefrag, void> {
-  for await (const { member, found } of leaderLast(client, await listMembers(client))) {
-    if ('error' in found) yield found;
-    else yield* defragMember(client, member, found, timeoutMs);
+export async function* defragMembers(
+  client: Client,
+  { members, isStrict, timeoutMs, onLeaderTurn }: ClusterDefragOptions = {},
+): AsyncGenerator<MemberDefrag, void> {
+  const voters = (await listMembers(client)).filter(({ isLearner }) => !isLearner);
+  const unfinished = new Set((members ?? voters).map(({ id }) => id));
+  for await (const { member, found } of leaderLast(client, members ?? voters)) {
+    if ('error' in found) {
+      yield found;
+      if (isStrict) return;
+      continue;
+    }
+    if (isStrict) await assertHealthy(client);
+    if (onLeaderTurn && found.leader === member.id && voters.length > 1) {
+      const finished = voters.filter(({ id }) => !unfinished.has(id));
+      onLeaderTurn(await moveLeader(client, found.endpoint, finished, timeoutMs ?? RECOVERY_MS));
+    }
+    const outcome = await defragEndpoint(client, found.endpoint, timeoutMs ?? Infinity);
+    yield outcome;
+    if (outcome.error && isStrict) return;
+    // A member that was already cut off cannot serve a linearizable read.
+    const read = { serializable: found.leader === 0n };
+    await untilServing(client.at(found.endpoint), read, outcome, timeoutMs ?? RECOVERY_MS);
+    if (!outcome.error) unfinished.delete(member.id);
   }
 }
 
-/** Like {@link defragMembers} for some members, but calls {@link assertHealthy} before each, and stops at a failure. */
-export async function* defragWhileHealthy(
+/**
+ * Moves the leadership to the first candidate that is current, and returns its endpoint. Only the leader renews leases,
+ * and not while it is blocked, so the clients of all members would lose theirs.
+ */
+async function moveLeader(
   client: Client,
-  members: readonly MemberMessage[],
-  timeoutMs?: number,
-): AsyncGenerator<MemberDefrag, void> {
-  for await (const { member, found } of leaderLast(client, members)) {
-    if ('error' in found) return yield found;
-    await assertHealthy(client);
-    for await (const outcome of defragMember(client, member, found, timeoutMs)) {
-      yield outcome;
-      if (outcome.error) return;
-    }
+  leader: string,
+  candidates: readonly MemberMessage[],
+  timeoutMs: number,
+): Promise<string | undefined> {
+  for (const candidate of candidates) {
+    const found = await reach(client, candidate);
+    if ('error' in found || (await findQuorumFault(client.at(found.endpoint)))) continue;
+    await client
+      .at(leader)
+      .call('MoveLeader', { targetId: candidate.id }, { timeoutMs })
+      .catch((cause: Error) => {
+        const message = `cannot move the leadership from ${leader} (${cause.message}), so it is not defragmented`;
+        throw new ToolError('rpc.status', message, { cause, hint: WAIT_HINT });
+      });
+    await untilServing(client.at(found.endpoint), { serializable: false }, found, timeoutMs);
+    return found.endpoint;
   }
+  return undefined;
+}
+
+/** Returns why a member cannot read through the quorum. Permissions are checked after the quorum has confirmed the read. */
+async function findQuorumFault(client: Client): Promise<Error | undefined> {
+  const cause = await tryRead(client);
+  return cause instanceof RpcError && cause.status === STATUS.permissionDenied ? undefined : cause;
 }
 
 /** Returns the size of every member. */
@@ -100,10 +149,8 @@ export async function assertHealthy(client: Client): Promise<void> {
   for (const member of await listMembers(client)) {
     if (member.isLearner) continue;
     const found = await reach(client, member);
-    const cause = 'error' in found ? found.error : await tryRead(client.at(found.endpoint));
-    // Permissions are checked after the quorum has confirmed the read.
-    const isDenied = cause instanceof RpcError && cause.status === STATUS.permissionDenied;
-    if (cause === undefined || isDenied) continue;
+    const cause = 'error' in found ? found.error : await findQuorumFault(client.at(found.endpoint));
+    if (cause === undefined) continue;
     const message = `${found.endpoint} cannot read through the quorum (${cause.message}), ${STOPPED}`;
     throw new ToolError('rpc.status', message, { cause, hint: WAIT_HINT });
   }
@@ -129,28 +176,14 @@ async function* leaderLast(
   }
 }
 
-/** Yields the outcome, and then waits for the member. */
-async function* defragMember(
-  client: Client,
-  { isLearner }: MemberMessage,
-  { endpoint, leader }: Reached,
-  timeoutMs: number | undefined,
-): AsyncGenerator<MemberDefrag, void> {
-  const outcome = await defragEndpoint(client, endpoint, timeoutMs ?? Infinity);
-  yield outcome;
-  // A learner rejects linearizable reads, and a member that was already cut off cannot serve them.
-  const serializable = isLearner || leader === 0n;
-  await untilServing(client.at(endpoint), { serializable }, outcome, timeoutMs ?? RECOVERY_MS);
-}
-
 /** Returns the first client URL at which the member itself answers, or the failure. */
 async function reach(
   client: Client,
-  { id, clientUrls }: MemberMessage,
+  { id, clientUrls, peerUrls: [peerUrl = ''] }: MemberMessage,
 ): Promise<Reached | Required<MemberDefrag>> {
   const began = performance.now();
   let error: Error = new ToolError('rpc.status', 'the member has not started');
-  for (const endpoint of clientUrls) {
+  for (const endpoint of new Set(clientUrls.flatMap((url) => [url, atHostOf(peerUrl, url)]))) {
     try {
       const { header, leader, dbSize, dbSizeInUse } = await client.at(endpoint).call('Status', {});
       // etcd reads the two sizes one after the other.
@@ -177,10 +210,16 @@ function tryRead(client: Client, serializable = false, timeoutMs?: number): Prom
 async function untilServing(
   client: Client,
   { serializable }: { serializable: boolean },
-  { endpoint, error }: MemberDefrag,
+  { endpoint, error }: Pick<MemberDefrag, 'endpoint' | 'error'>,
   timeoutMs: number,
 ): Promise<void> {
-  const cause = isUnanswered(error) ? error : await tryRead(client, serializable, timeoutMs);
+  const endMs = performance.now() + timeoutMs;
+  let cause = isUnanswered(error) ? error : await tryRead(client, serializable, timeoutMs);
+  // etcd gives up on a read after some seconds, and a member can need longer for the entries that it has missed.
+  while (!isUnanswered(error) && isUnanswered(cause) && performance.now() + RETRY_MS < endMs) {
+    await setTimeout(RETRY_MS);
+    cause = await tryRead(client, serializable, Math.max(RETRY_MS, endMs - performance.now()));
+  }
   if (!isUnanswered(cause)) return;
   throw new ToolError('rpc.status', `${endpoint} may still be blocked, ${STOPPED}`, {
     cause,

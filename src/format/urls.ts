@@ -88,3 +88,11 @@ export function assertNoLogin(endpoint: string): void {
     hint: 'set ETCDCTL_USER and ETCDCTL_PASSWORD',
   });
 }
+
+/** Moves a client URL that is valid only on the member's own host, such as one with 0.0.0.0, to the host of its peer URL. */
+export function atHostOf(peerUrl: string, clientUrl: string): string {
+  const isLocal = (url: string): boolean =>
+    isLoopbackUrl(url) || ['0.0.0.0', '[::]'].includes(URL.parse(url)?.hostname ?? '');
+  const [host, clientHost = ''] = [peerUrl, clientUrl].map((url) => URL.parse(url)?.hostname);
+  return host && isLocal(clientUrl) && !isLocal(peerUrl) ? clientUrl.replace(clientHost, host) : clientUrl;
+}

@@ -83,7 +83,7 @@ export function findMisfit(release: string, cluster: ClusterVersions): Misfit | 
 
 /** Returns a clause such as `h1 and h2 run etcd 3.4.23`. */
 function describeRunning(members: ReadonlyArray<{ name: string; release: string }>): string {
-  const names = joinWithAnd(members.map(({ name }) => name));
+  const names = joinWithAnd(members.map(({ name }) => name).sort());
   const releases = joinWithAnd([...new Set(members.map(({ release }) => release))]);
   return `${names} ${members.length > 1 ? 'run' : 'runs'} etcd ${releases}`;
 }

@@ -9,8 +9,8 @@ import { formatOrMetrics, type Gauge, metricsText } from './print/metrics.ts';
 
 type Inputs = ReadonlyArray<Pick<BackupList, 'path' | 'isFolder'>>;
 
-type MetricsCall = Pick<CommandCall, 'flags' | 'style' | 'operands' | 'context'> & {
-  flags: { output?: string | undefined };
+type MetricsCall = Pick<CommandCall, 'style' | 'operands' | 'context'> & {
+  flags: { 'write-out': string; output?: string | undefined };
 };
 
 interface MetricsJob<Result> {

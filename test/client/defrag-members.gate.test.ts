@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
-import { defragMembers, defragWhileHealthy } from '../../src/client/defrag-members.ts';
+import { defragMembers } from '../../src/client/defrag-members.ts';
 import { memberListResponse } from '../../src/format/proto/cluster-service.ts';
 import { ALARM_TYPE, rangeRequest } from '../../src/format/proto/rpcpb.ts';
 import { statusResponse } from '../../src/format/proto/maintenance-service.ts';
@@ -8,26 +8,38 @@ import { API } from '../../src/rpc/api.ts';
 import { RpcError, STATUS } from '../../src/rpc/status.ts';
 import { clientOf, DOWN, EMPTY, fakeMember, NO_LEADER } from './fake-members.ts';
 
+/** An error that a call has only once. */
+const TIMED_OUT = new RpcError(STATUS.unavailable, 'etcdserver: request timed out');
+
 interface Script {
   /** Returns the leader's id, given the calls so far. */
   leader: (calls: readonly string[]) => bigint;
   /** Errors by call, such as `defrag 2`. */
   failures?: Record<string, RpcError>;
-  /** Returns the active alarm, given the calls so far. If it is set, the run uses `defragWhileHealthy`. */
+  /** Returns the active alarm, given the calls so far. If it is set, the run is strict. */
   alarm?: (calls: readonly string[]) => number;
+  /** Whether the leadership is to be moved. */
+  moves?: boolean;
+  /** The members to defragment. Defaults to all. */
+  only?: bigint[];
   /** Returns the client URLs that member 2 advertises. */
   secondUrls?: (urls: readonly string[]) => string[];
 }
 
 /** Defragments three members. Returns their calls in order, the messages of the outcomes, and the final error. */
-async function defragThree(t: TestContext, { leader, failures = {}, alarm, secondUrls }: Script) {
+async function defragThree(
+  t: TestContext,
+  { leader, failures = {}, alarm, secondUrls, moves, only }: Script,
+) {
   const calls: string[] = [];
   const urls: string[] = [];
   const ids = [1n, 2n, 3n];
   const record = (call: string) => async (): Promise<Uint8Array> => {
     await new Promise(setImmediate);
     calls.push(call);
-    if (failures[call]) throw failures[call];
+    const failure = failures[call];
+    if (failure === TIMED_OUT) delete failures[call];
+    if (failure) throw failure;
     return EMPTY;
   };
   const urlsOf = (at: number): string[] => (at === 1 && secondUrls ? secondUrls(urls) : [urls[at]!]);
@@ -38,6 +50,8 @@ async function defragThree(t: TestContext, { leader, failures = {}, alarm, secon
       Status: () => statusResponse.encode({ header: { memberId }, leader: leader(calls) }),
       Alarm: () => API.Alarm.response.encode({ alarms: [{ memberId: 3n, alarm: alarm!(calls) }] }),
       Defragment: record(`defrag ${memberId}`),
+      MoveLeader: (request) =>
+        record(`move ${memberId} to ${API.MoveLeader.request.decode(request).targetId}`)(),
       Range: (request) =>
         record(`${rangeRequest.decode(request).serializable ? 'local read' : 'read'} ${memberId}`)(),
     });
@@ -46,9 +60,15 @@ async function defragThree(t: TestContext, { leader, failures = {}, alarm, secon
   const outcomes: string[] = [];
   const client = clientOf(t, [urls[0]!], { failsFast: true });
   const { members } = await client.call('MemberList', {});
+  const options = {
+    members: only && members.filter(({ id }) => only.includes(id)),
+    isStrict: alarm !== undefined,
+    onLeaderTurn: moves
+      ? (successor?: string) => void outcomes.push(successor ? 'moved' : 'in place')
+      : undefined,
+  };
   try {
-    for await (const { error } of alarm ? defragWhileHealthy(client, members) : defragMembers(client))
-      outcomes.push(error ? 'failed' : 'done');
+    for await (const { error } of defragMembers(client, options)) outcomes.push(error ? 'failed' : 'done');
   } catch (error) {
     outcomes.push((error as Error).message.replace(/^\S+ /, ''));
   }
@@ -74,16 +94,46 @@ test('waits for no quorum at a member that has no leader', async (t) => {
   assert.equal(calls, 'defrag 1, local read 1, defrag 2, read 2, defrag 3, read 3');
 });
 
-test('stops if a defragmentation has no answer, or the member does not serve afterwards', async (t) => {
+test('stops if a defragmentation has no answer', async (t) => {
   assert.deepEqual(await defragThree(t, { leader: () => 1n, failures: { 'defrag 2': NO_LEADER } }), {
     calls: 'defrag 2',
     outcomes: ['failed', STOPPED],
   });
-  const timedOut = new RpcError(STATUS.unavailable, 'etcdserver: request timed out');
-  assert.deepEqual(await defragThree(t, { leader: () => 1n, failures: { 'read 2': timedOut } }), {
-    calls: 'defrag 2, read 2',
-    outcomes: ['done', STOPPED],
+});
+
+test('waits for a member that needs longer to catch up than one read may take', async (t) => {
+  assert.deepEqual(await defragThree(t, { leader: () => 1n, failures: { 'read 2': TIMED_OUT } }), {
+    calls: 'defrag 2, read 2, read 2, defrag 3, read 3, defrag 1, read 1',
+    outcomes: ['done', 'done', 'done'],
   });
+});
+
+test('stops if a member does not serve afterwards', async (t) => {
+  let nowMs = 0;
+  const clock = performance.now.bind(performance);
+  t.mock.method(performance, 'now', () => clock() + nowMs);
+  const failures = {
+    get 'read 2'() {
+      nowMs += 400_000;
+      return NO_LEADER;
+    },
+  };
+  assert.deepEqual((await defragThree(t, { leader: () => 1n, failures })).outcomes, ['done', STOPPED]);
+});
+
+test('moves the leadership to a finished member that is current, or else goes on in place', async (t) => {
+  const script = { leader: () => 1n, moves: true };
+  const refused = new RpcError(STATUS.unknown, 'no space left on device');
+  const run = async (over: Partial<Script>) => (await defragThree(t, { ...script, ...over })).calls;
+  assert.match(await run({}), /read 3, read 2, move 1 to 2, read 2, defrag 1, read 1$/);
+  assert.match(await run({ failures: { 'defrag 2': refused } }), /move 1 to 3, read 3, defrag 1/);
+  assert.equal(
+    await run({ only: [1n], failures: { 'read 2': NO_LEADER } }),
+    'read 2, read 3, move 1 to 3, read 3, defrag 1, read 1',
+  );
+  const stale = { only: [1n], failures: { 'read 2': NO_LEADER, 'read 3': NO_LEADER } };
+  assert.deepEqual((await defragThree(t, { ...script, ...stale })).outcomes, ['in place', 'done']);
+  assert.match(await run({ only: [1n], failures: { 'move 1 to 2': refused } }), /move 1 to 2$/);
 });
 
 test('continues after a member rejects the defragmentation', async (t) => {

@@ -7,6 +7,7 @@ import { ALARM_ACTION, ALARM_TYPE } from '../../src/format/proto/rpcpb.ts';
 import { runCommand } from '../support/command.ts';
 import { scratch } from '../support/scratch.ts';
 import { until } from '../support/wait.ts';
+import { parseTimings } from '../../src/host/doctor/gather/timings.ts';
 import { freeMemberPorts, peerUrlOf, skipReason, startCluster } from './etcd.ts';
 import { endAfter } from './subject.ts';
 
@@ -85,6 +86,20 @@ for (const version of ['3.5', '3.6', '3.7'] as const) {
       const { exitCode, stdout } = await defrag('--min-free 80');
       assert.equal(exitCode, 0);
       assert.match(stdout, /\nNothing to defragment\n$/);
+    });
+
+    await t.test('goes by size, moves the leadership, and writes metrics that count the move', async () => {
+      assert.match(
+        (await defrag('--min-free 1MB')).stdout,
+        /skipped \(below 1\.0 MB\)\n[^]*Nothing to defragment\n$/,
+      );
+      const before = (await statusOf(small)).leader;
+      const { stdout, stderr } = await defrag('--min-free 0B -w prometheus');
+      assert.match(stdout, /^etcdkit_defrag_success 1\n[^]*^etcdkit_defrag_members 3$/m);
+      assert.match(stderr, /^Moved the leadership .*\nFinished .*\n$/m);
+      assert.notEqual((await statusOf(small)).leader, before);
+      const texts = await Promise.all(endpoints.map(async (url) => (await fetch(`${url}/metrics`)).text()));
+      assert.ok(texts.some((text) => parseTimings(text, Date.now()).leaderMoveCount! > 0));
     });
 
     await t.test('refuses while a voter is down', async () => {

@@ -41,7 +41,7 @@ test('leads through an upgrade, and refuses each wrong step', { skip }, async (t
   const [a, leader, c] = site.nodes;
   assert.deepEqual(await obstaclesOf(a, 'v3.7.1'), ['upgrade.order']);
   assert.match(await nextOf(a), /^save a backup\ninstall etcd 3\.6 here/);
-  assert.match(await nextOf(leader), /comes last; next is a;/);
+  assert.match(await nextOf(leader), /^next is a, because the leader/);
 
   install(a, '3.7');
   assert.deepEqual(await obstaclesOf(a, '3.6'), ['upgrade.installed']);

@@ -16,6 +16,7 @@ export const SECTIONS = {
   weeklyDrill: ['docs/guides/backups.md', 'Prove a restore every week'],
   gateway: ['docs/guides/backups.md', 'Store backups in Azure or Google Cloud'],
   defragCluster: ['docs/guides/free-space.md', 'Defragment a running cluster'],
+  weeklyDefrag: ['docs/guides/free-space.md', 'Defragment every week'],
   checkUpgrade: ['docs/guides/upgrade.md', 'Check'],
   kubectlOnBackup: ['docs/guides/inspect.md', 'Use kubectl on a backup'],
   serveBackup: ['docs/guides/serve.md', 'Serve a backup'],

@@ -1,20 +1,24 @@
 /** The `defrag` command of `ctl`. */
 import { formatDuration } from '../../base/text/duration.ts';
 import { humanizeBytes } from '../../base/text/humanize.ts';
-import type { MemberDefrag, MemberSize } from '../../client/defrag-members.ts';
-import { type Flags, flagText } from '../../ui/flags.ts';
+import type { ClusterDefragOptions, MemberDefrag, MemberSize } from '../../client/defrag-members.ts';
+import { contradiction, type Flags, flagText } from '../../ui/flags.ts';
 import { writeError, writeOut } from '../../ui/output.ts';
 import { defineCommand } from '../../ui/command.ts';
+import { parseSize } from '../../base/text/size.ts';
+import { type Gauge, METRICS_FLAGS } from '../../ui/print/metrics.ts';
+import { createStyle } from '../../ui/style.ts';
 import type { CtlCall, CtlCommand } from './command.ts';
 import { CTL_EXIT, CtlError, ctlErrorText } from './exit.ts';
 import { explicitTimeoutMs } from './maintenance.ts';
 import { runAsEtcdutl } from './offline.ts';
+import { CTL_FLAGS } from './global-flags.ts';
 
 const FLAGS = {
-  cluster: { kind: 'boolean', text: 'Defragment every member, the leader last, and wait for each' },
+  cluster: { kind: 'boolean', text: 'Defragment every voter, one at a time, and none while it leads' },
   'min-free': {
-    kind: 'integer',
-    text: 'With --cluster, skip members with less than this percentage of free space',
+    kind: 'text',
+    text: 'With --cluster, skip members with less free space: a percentage, or a size such as 500MB',
   },
   'dry-run': {
     kind: 'boolean',
@@ -24,6 +28,8 @@ const FLAGS = {
     kind: 'text',
     text: 'Defragment this data directory of a stopped member, as etcdctl 3.5 does',
   },
+  'write-out': { ...CTL_FLAGS['write-out'], words: ['simple', 'prometheus'] },
+  output: METRICS_FLAGS.output,
 } as const satisfies Flags;
 
 type DefragCall = CtlCall<typeof FLAGS>;
@@ -33,6 +39,7 @@ export const DEFRAG_COMMAND: CtlCommand = defineCommand({
   summary: 'Defragment the database of each endpoint',
   detail: [
     'Run it from one host, after a verified backup: it blocks each member, and can end one that has a damaged page.',
+    'With --cluster, it waits until each member has caught up. It takes the leader last, and first moves the leadership to a finished voter, so that the clients of the other members keep their leases. Under the name etcdctl, the leadership stays.',
     'With --min-free or --dry-run, it prints the size and free share of each member. Before each member, it then checks that every voter reads through the quorum and that the alarm CORRUPT is not active; NOSPACE is no obstacle.',
     'It stops at the first failure, and exits with 0 if there is nothing to do.',
   ],
@@ -41,14 +48,45 @@ export const DEFRAG_COMMAND: CtlCommand = defineCommand({
   examples: [
     ['defrag --cluster', 'shrink the database of every member'],
     ['defrag --cluster --min-free 30', 'shrink only members with at least 30% of free space'],
+    ['defrag --cluster --min-free 1GB -w prometheus -o defrag.prom', 'go by size, and write metrics'],
     ['defrag --cluster --min-free 30 --dry-run', 'show which members those are'],
   ],
   run,
 });
 
+/** The least free space of a member that is defragmented. */
+type Minimum = { percent: number } | { sizeBytes: number };
+
+/** Receives the lines for the operator, and the outcome of each member. */
+interface DefragLog {
+  write: (line: string) => void;
+  outcomes: MemberDefrag[];
+}
+
 async function run(call: DefragCall): Promise<number> {
+  const { output, 'write-out': format } = call.flags;
+  const log: DefragLog = {
+    write: format === 'prometheus' && output === undefined ? writeError : writeOut,
+    outcomes: [],
+  };
+  if (format !== 'prometheus' && output === undefined) return await defrag(call, log);
+  if (call.flags['dry-run']) throw contradiction('dry-run', 'write-out');
+  const { runWithMetrics } = await import('../../ui/metrics-job.ts');
+  const flags = { output, 'write-out': format };
+  return await runWithMetrics<number>(
+    { flags, style: createStyle(undefined), operands: [], context: () => call.context() },
+    {
+      inputs: [],
+      run: () => defrag(call, log),
+      gauges: (exitCode) => defragGauges(exitCode === CTL_EXIT.good, log.outcomes),
+      failureGauges: () => defragGauges(false, log.outcomes),
+    },
+  );
+}
+
+async function defrag(call: DefragCall, log: DefragLog): Promise<number> {
   const { cluster: isCluster, 'data-dir': dataDir } = call.flags;
-  if (call.flags['min-free'] !== undefined || call.flags['dry-run']) return defragIfWorthwhile(call);
+  if (call.flags['min-free'] !== undefined || call.flags['dry-run']) return defragIfWorthwhile(call, log);
   if (dataDir && isCluster)
     throw new CtlError(
       'badArguments',
@@ -57,40 +95,63 @@ async function run(call: DefragCall): Promise<number> {
   if (dataDir) return runAsEtcdutl(call, 'defrag', { 'data-dir': dataDir });
   const client = await call.client({ defersLogin: isCluster });
   const { defragEndpoints, defragMembers } = await import('../../client/defrag-members.ts');
-  return printOutcomes(isCluster ? defragMembers(client, explicitTimeoutMs(call)) : defragEndpoints(client));
+  return printOutcomes(
+    isCluster ? defragMembers(client, clusterOptions(call, log)) : defragEndpoints(client),
+    log,
+  );
 }
 
-async function defragIfWorthwhile(call: DefragCall): Promise<number> {
-  const percentMin = readPercentMin(call);
+function clusterOptions(call: DefragCall, { write }: DefragLog): ClusterDefragOptions {
+  const onLeaderTurn = (successor: string | undefined): void =>
+    write(
+      successor === undefined
+        ? 'No other voter is finished and current, so the leader is defragmented while it leads\n'
+        : `Moved the leadership to etcd member[${successor}]\n`,
+    );
+  return {
+    timeoutMs: explicitTimeoutMs(call),
+    onLeaderTurn: call.program === 'etcdctl' ? undefined : onLeaderTurn,
+  };
+}
+
+async function defragIfWorthwhile(call: DefragCall, log: DefragLog): Promise<number> {
+  const minimum = readMinimum(call);
   const client = await call.client({ defersLogin: true });
-  const { assertHealthy, defragWhileHealthy, measureMembers } =
-    await import('../../client/defrag-members.ts');
+  const { assertHealthy, defragMembers, measureMembers } = await import('../../client/defrag-members.ts');
   const sizes = await measureMembers(client);
-  for (const size of sizes) writeOut(sizeLine(size, percentMin));
+  for (const size of sizes) log.write(sizeLine(size, minimum));
   const unknown = sizes.find((size) => 'error' in size && !size.member.isLearner);
   if (unknown)
     throw new CtlError('failed', `${unknown.endpoint} did not answer, so no member is defragmented`);
 
-  const due = sizes.filter((size) => isDue(size, percentMin)).map(({ member }) => member);
-  if (due.length === 0) writeOut('Nothing to defragment\n');
+  const members = sizes.filter((size) => isDue(size, minimum)).map(({ member }) => member);
+  if (members.length === 0) log.write('Nothing to defragment\n');
   else if (!call.flags['dry-run'])
-    return printOutcomes(defragWhileHealthy(client, due, explicitTimeoutMs(call)));
+    return printOutcomes(
+      defragMembers(client, { ...clusterOptions(call, log), members, isStrict: true }),
+      log,
+    );
   else {
     await assertHealthy(client);
-    writeOut(`Would defragment ${due.length} of ${sizes.length} members\n`);
+    log.write(`Would defragment ${members.length} of ${sizes.length} members\n`);
   }
   return CTL_EXIT.good;
 }
 
-function readPercentMin({ flags }: DefragCall): number {
-  const { 'min-free': percent = 0 } = flags;
+function readMinimum({ flags }: DefragCall): Minimum {
+  const { 'min-free': text = '0' } = flags;
   const name = flagText(flags['dry-run'] ? 'dry-run' : 'min-free');
   if (flags['data-dir'])
     throw new CtlError('badArguments', `${name} cannot be combined with ${flagText('data-dir')}`);
   if (!flags.cluster) throw new CtlError('badArguments', `${name} needs ${flagText('cluster')}`);
-  if (percent < 0 || percent > 100)
-    throw new CtlError('badArguments', `${flagText('min-free')} takes a percentage from 0 to 100`);
-  return percent;
+  const sizeBytes = parseSize(text);
+  if (sizeBytes !== undefined) return { sizeBytes };
+  const percent = Number(/^(\d+)%?$/.exec(text)?.[1]);
+  if (percent <= 100) return { percent };
+  throw new CtlError(
+    'badArguments',
+    `${flagText('min-free')} takes a percentage from 0 to 100, or a size such as 500MB`,
+  );
 }
 
 /** Rounds down, so that the printed share is below the minimum exactly if the member is skipped. */
@@ -99,26 +160,46 @@ function percentFree({ sizeBytes, freeBytes }: { sizeBytes: number; freeBytes: n
 }
 
 /** A learner is never due, because etcd rejects its defragmentation. */
-function isDue(size: MemberSize, percentMin: number): boolean {
-  return !('error' in size) && !size.member.isLearner && percentFree(size) >= percentMin;
+function isDue(size: MemberSize, minimum: Minimum): boolean {
+  if ('error' in size || size.member.isLearner) return false;
+  return 'percent' in minimum ? percentFree(size) >= minimum.percent : size.freeBytes >= minimum.sizeBytes;
 }
 
-function sizeLine(size: MemberSize, percentMin: number): string {
+function sizeLine(size: MemberSize, minimum: Minimum): string {
   const name = `etcd member[${size.endpoint}]`;
   if ('error' in size) return `${name}: size unknown (${ctlErrorText(size.error)})\n`;
-  const reason = size.member.isLearner ? 'a learner' : `below ${percentMin}%`;
-  const skipped = isDue(size, percentMin) ? '' : `, skipped (${reason})`;
-  return `${name}: ${humanizeBytes(size.sizeBytes)}, ${percentFree(size)}% free${skipped}\n`;
+  const [free, least] =
+    'percent' in minimum
+      ? [`${percentFree(size)}%`, `${minimum.percent}%`]
+      : [size.freeBytes, minimum.sizeBytes].map(humanizeBytes);
+  const skipped = isDue(size, minimum)
+    ? ''
+    : `, skipped (${size.member.isLearner ? 'a learner' : `below ${least}`})`;
+  return `${name}: ${humanizeBytes(size.sizeBytes)}, ${free} free${skipped}\n`;
 }
 
 /** Prints each outcome as it arrives. Returns the exit code. */
-async function printOutcomes(outcomes: AsyncIterable<MemberDefrag>): Promise<number> {
-  let hasFailed = false;
-  for await (const { endpoint, tookMs, error } of outcomes) {
+async function printOutcomes(outcomes: AsyncIterable<MemberDefrag>, log: DefragLog): Promise<number> {
+  for await (const outcome of outcomes) {
+    const { endpoint, tookMs, error } = outcome;
     const member = `etcd member[${endpoint}]. took ${formatDuration(tookMs)}`;
-    if (error === undefined) writeOut(`Finished defragmenting ${member}\n`);
+    if (error === undefined) log.write(`Finished defragmenting ${member}\n`);
     else writeError(`Failed to defragment ${member}. (${ctlErrorText(error)})\n`);
-    hasFailed ||= error !== undefined;
+    log.outcomes.push(outcome);
   }
-  return hasFailed ? CTL_EXIT.failed : CTL_EXIT.good;
+  return log.outcomes.some(({ error }) => error) ? CTL_EXIT.failed : CTL_EXIT.good;
+}
+
+export function defragGauges(hasPassed: boolean, outcomes: readonly MemberDefrag[]): Gauge[] {
+  const finished = outcomes.filter(({ error }) => !error);
+  return [
+    ['etcdkit_defrag_success', 'Whether the run passed.', hasPassed],
+    ['etcdkit_defrag_timestamp_seconds', 'Time at which the run ended.', Math.floor(Date.now() / 1000)],
+    ['etcdkit_defrag_members', 'Number of members that were defragmented.', finished.length],
+    [
+      'etcdkit_defrag_pause_seconds',
+      'Time for which each of them was blocked.',
+      finished.map(({ endpoint, tookMs }) => [{ endpoint }, tookMs / 1000]),
+    ],
+  ];
 }

@@ -116,7 +116,9 @@ async function runWithClient(
 ): Promise<number | void> {
   const { flags } = args;
   const stdin = new CtlInput(stream);
-  const display = new Display(flags);
+  // A command that writes metrics prints them by itself.
+  const hasMetrics = flags['write-out'] === 'prometheus' && 'write-out' in command.flags;
+  const display = new Display(hasMetrics ? { ...flags, 'write-out': 'simple' } : flags);
   let opening: Promise<Client> | undefined;
   const call: CtlCall = {
     ...args,

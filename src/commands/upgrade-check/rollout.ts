@@ -120,9 +120,9 @@ export function planSteps(rollout: Rollout): Step[] {
   if (rank(next) === 1) return [step(`${next.name} cannot serve; on its host, run`, sh`etcdkit doctor`)];
   if (!isOwn(next)) {
     const isLeading = pending.some((member) => isOwn(member) && member.status?.role === 'leader');
-    const reason = isLeading ? 'this member leads, so it comes last; ' : '';
+    const reason = isLeading ? ', because the leader comes last' : '';
     const check = sh`etcdkit upgrade check --to ${argument(version)}`;
-    return [step(`${reason}next is ${next.name}; on its host, run`, check)];
+    return [step(`next is ${next.name}${reason}; on its host, run`, check)];
   }
   const isFirst = own!.isRunning && pending.length === survey.members.length;
   const backup = sh`etcdkit backup ${argument(own!.backupDir)}${rollout.accessFlags}`;

@@ -19,6 +19,8 @@ const POSITION = { revision: count, index: count, term: count };
 const TIMINGS = z.object({
   uptimeSeconds: count,
   leaderChangeCount: count,
+  /** Number of times that it has handed its leadership over on request. */
+  leaderMoveCount: z.optional(count),
   /** One entry for each file that a write waits for. They can be on different disks. */
   syncs: z.array(
     z.object({

@@ -46,9 +46,12 @@ export function proveSlowSyncs(model: ClusterModel): string[] {
   );
 }
 
-/** Returns a line for each member that has seen the leader change often. */
+/** Returns a line for each member that has seen the leader change often. A requested move, as by `ctl defrag`, does not count. */
 export function proveLeaderChanges(model: ClusterModel): string[] {
-  return listTimings(model)
+  const members = listTimings(model);
+  const moveCount = members.reduce((sum, { leaderMoveCount = 0 }) => sum + leaderMoveCount, 0);
+  return members
+    .map((member) => ({ ...member, leaderChangeCount: member.leaderChangeCount - moveCount }))
     .filter(({ leaderChangeCount }) => leaderChangeCount >= LEADER_CHANGES_MIN)
     .filter(({ uptimeSeconds, leaderChangeCount }) => {
       return uptimeSeconds > 0 && uptimeSeconds / leaderChangeCount < LEADER_SECONDS_MIN;

@@ -10,7 +10,14 @@ import { type CauseId, CAUSES } from './causes.ts';
 import type { PlannedStep } from './decide.ts';
 import type { DoctorFacts, LocalFix } from './facts.ts';
 import { adviceForNeed, describeGivingUp, type GatedAction } from './gate.ts';
-import { type ClusterModel, hasNeverStarted, isReplaced, nameOfMember, statusesOf } from './model.ts';
+import {
+  type ClusterModel,
+  hasNeverStarted,
+  isReplaced,
+  nameOfMember,
+  statusesOf,
+  votersIn,
+} from './model.ts';
 import { adviseOnDisk, adviseOnQuota, findFullest, findGains, isNearQuota } from './space.ts';
 import { isRancher, selectorOf } from '../host.ts';
 import { step, type Step } from '../../base/text/step.ts';
@@ -178,11 +185,18 @@ function shrinkSteps(model: ClusterModel): Step[] {
   const revision = Math.max(...statuses.map((status) => status.revision));
   const isCompacted = statuses.some(({ compactRevision }) => compactRevision >= revision);
   const compact = sh`${voterCommand(model)} --command-timeout 10m compaction --physical ${revision}`;
-  const defrag = sh`${ctlCommand(model.facts, voterUrlsOf(model))} --command-timeout 10m defrag`;
-  const pause = 'and clear the alarm. Each member pauses meanwhile';
-  return gains.compact && !isCompacted
-    ? [step(`Drop the history of the keys, shrink the databases, ${pause}`, compact, defrag, disarm)]
-    : [step(`Shrink the databases, ${pause}`, defrag, disarm)];
+  const defrag = sh`${voterCommand(model)} defrag --cluster`;
+  const [work, ...commands] =
+    gains.compact && !isCompacted
+      ? (['Drop the history of the keys, shrink the databases,', compact, defrag] as const)
+      : (['Shrink the databases,', defrag] as const);
+  const pause = 'Each member pauses meanwhile';
+  if (voterUrlsOf(model).length === votersIn(model.members).length)
+    return [step(`${work} and clear the alarm. ${pause}`, ...commands, disarm)];
+  return [
+    step(`${work} and ignore the failure at a member that does not serve. ${pause}`, ...commands),
+    step('Clear the alarm', disarm),
+  ];
 }
 
 const ACTIONS: Record<GatedAction | 'check-again', (model: ClusterModel) => Step[]> = {

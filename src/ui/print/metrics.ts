@@ -13,7 +13,7 @@ export const METRICS_FLAGS = {
 
 /** Returns the output format. Throws `usage` if other flags contradict it. */
 export function formatOrMetrics(
-  call: Pick<CommandCall, 'flags' | 'style'> & { flags: { output?: string | undefined } },
+  call: Pick<CommandCall, 'style'> & { flags: { 'write-out': string; output?: string | undefined } },
 ): Format | 'prometheus' {
   const { output, 'write-out': name } = call.flags;
   const metrics = `${flagText('write-out')} prometheus`;
@@ -33,21 +33,22 @@ export type Gauge = readonly [
 /** Returns a time as the value of a gauge, or 0 if there is none. */
 export const toSeconds = (time: string | null): number => (time ? Math.floor(Date.parse(time) / 1000) : 0);
 
-/** Formats gauges. Every sample has the label `directory`, so that several jobs can share a node exporter. */
+/** Formats gauges. Every sample has the label `directory` if there is one, so that several jobs can share a node exporter. */
 export async function metricsText(gauges: readonly Gauge[], directory: string): Promise<string> {
   const prometheus = await import('prom-client');
   const registry = new prometheus.Registry();
+  const common = directory === '' ? {} : { directory };
   for (const [name, help, value = []] of gauges) {
     const samples: readonly GaugeSample[] = typeof value === 'object' ? value : [[{}, Number(value)]];
     if (samples.length === 0) continue;
-    const labelNames = ['directory', ...samples.flatMap(([labels]) => Object.keys(labels))];
+    const labelNames = [...Object.keys(common), ...samples.flatMap(([labels]) => Object.keys(labels))];
     const gauge = new prometheus.Gauge({
       name,
       help,
       labelNames: [...new Set(labelNames)],
       registers: [registry],
     });
-    for (const [labels, number] of samples) gauge.set(escapeValues({ directory, ...labels }), number);
+    for (const [labels, number] of samples) gauge.set(escapeValues({ ...common, ...labels }), number);
   }
   // prom-client leaves an empty line between metrics.
   return (await registry.metrics()).replaceAll('\n\n', '\n');

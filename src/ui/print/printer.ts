@@ -77,7 +77,7 @@ function listRows(field: string, value: ReportValue): ReportEntry[] {
 }
 
 /** Returns the requested output format. Throws `usage.format` for an unknown format. */
-export function chooseFormat({ flags, style }: Pick<CommandCall, 'flags' | 'style'>): Format {
+export function chooseFormat({ flags, style }: { flags: { 'write-out': string }; style: Style }): Format {
   const format = flags['write-out'];
   if (!isFormat(format) || (format === 'jsonl' && style.compat)) throw unknownFormat(format);
   return format;

@@ -37,8 +37,8 @@ test('defrag rejects --dry-run and --min-free without --cluster, and an impossib
     '--min-free 30': '--min-free needs --cluster',
     '--cluster --dry-run --data-dir d': '--dry-run cannot be combined with --data-dir',
     '--cluster --data-dir d': '--cluster cannot be combined with --data-dir',
-    '--cluster --min-free 101': '--min-free takes a percentage from 0 to 100',
-    '--cluster --min-free -1': '--min-free takes a percentage from 0 to 100',
+    '--cluster --min-free 101': '--min-free takes a percentage from 0 to 100, or a size such as 500MB',
+    '--cluster --min-free -1': '--min-free takes a percentage from 0 to 100, or a size such as 500MB',
   };
   for (const [flags, message] of Object.entries(messages)) {
     const { exitCode, stderr } = await runCommand([

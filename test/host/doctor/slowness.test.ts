@@ -19,6 +19,7 @@ interface Run {
   wal?: Syncs;
   commits?: Syncs;
   leaderCount?: number;
+  moveCount?: number;
   seconds?: number;
 }
 
@@ -37,10 +38,17 @@ function histogram(name: string, syncs: Syncs): string[] {
 }
 
 /** Returns the proofs of all warnings, if the first peer has had this run. */
-function warningsAfter({ wal = {}, commits = {}, leaderCount = 1, seconds = 3 * HOUR }: Run): string[] {
+function warningsAfter({
+  wal = {},
+  commits = {},
+  leaderCount = 1,
+  moveCount = 0,
+  seconds = 3 * HOUR,
+}: Run): string[] {
   const metrics = [
     ...histogram('etcd_disk_backend_commit_duration_seconds', commits),
     ...histogram('etcd_disk_wal_fsync_duration_seconds', wal),
+    `grpc_server_handled_total{grpc_code="OK",grpc_method="MoveLeader",grpc_type="unary"} ${moveCount}`,
     `etcd_server_leader_changes_seen_total ${leaderCount}`,
     `process_start_time_seconds ${START_SECONDS.toExponential()}`,
   ];
@@ -73,6 +81,7 @@ const HARMLESS: Record<string, Run> = {
   'fewer than 1 % of slow syncs': { wal: { 4: 2_000_000, 500: 15_000 } },
   'commits that would be too slow only for the WAL': { commits: { 15: 1000 } },
   'a rolling restart': { leaderCount: 3, seconds: 300 },
+  'moves of the leadership on request': { leaderCount: 5, moveCount: 3, seconds: 600 },
   'one leader change a week': { leaderCount: 5, seconds: 30 * 24 * HOUR },
 };
 for (const [name, run] of Object.entries(HARMLESS))

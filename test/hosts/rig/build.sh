@@ -114,7 +114,7 @@ share_etcd() {
   ln -f "$SHARE/bin/etcd" "$SHARE/bin/etcdctl"
   node "$PROJECT/dist/test/oracle/build.js" 3.5
   for version in 3.5 3.6 3.7; do
-    install -D "$ORACLES/$version/oracle" "$SHARE/upgrade/$version/etcd"
+    install -D "$ORACLES/$version/oracle" "$SHARE/upgrade/$version/oracle"
   done
 }
 

@@ -1,10 +1,12 @@
 /** Scenarios that follow the guides as a new user does. Each command must succeed at the first try. */
 import assert from 'node:assert/strict';
+import { parse } from 'yaml';
 import { VERSION } from '../../../src/version.ts';
-import { commandsIn, type SECTIONS } from '../../support/pages.ts';
+import { commandsIn, readPage, type SECTIONS } from '../../support/pages.ts';
 import type { Host } from '../host.ts';
 import type { Operator } from '../operator.ts';
 import type { Scenario } from '../scenario.ts';
+import type { Cluster } from '../cluster.ts';
 import { expectSuccess } from './replace.ts';
 
 const PLATFORM = `linux-${process.arch}`;
@@ -47,15 +49,56 @@ export const nightlyBackup: Scenario = {
 export const defragCluster: Scenario = {
   name: 'defrag-cluster',
   title: 'shrinks the database of each member',
-  async run({ h1, hosts }, operator) {
-    const sizeOf = async (host: Host): Promise<number> =>
-      Number(await host.run('stat -c %s "$DATA_DIR/member/snap/db"'));
-    await h1.run('for count in {1..10}; do head -c 1M /dev/zero | ctl put /ballast; done; ctl del /ballast');
-    await h1.run('ctl compaction --physical "$(ctl put /probe x -w json | jq .header.revision)"');
-    for (const host of hosts) await host.waitUntil('is_mostly_free');
-    const before = await Promise.all(hosts.map(sizeOf));
-    await follow(operator, h1, 'defragCluster');
-    for (const [at, host] of hosts.entries()) assert.ok((await sizeOf(host)) < before[at]!);
+  run: (cluster, operator) => assertShrinks(cluster, () => follow(operator, cluster.h1, 'defragCluster')),
+};
+
+/** Frees pages on each member, and asserts that `defragment` returns them. */
+async function assertShrinks({ h1, hosts }: Cluster, defragment: () => Promise<void>): Promise<void> {
+  const sizeOf = async (host: Host): Promise<number> =>
+    Number(await host.run('stat -c %s "$DATA_DIR/member/snap/db"'));
+  await h1.run('for count in {1..10}; do head -c 1M /dev/zero | ctl put /ballast; done; ctl del /ballast');
+  await h1.run('ctl compaction --physical "$(ctl put /probe x -w json | jq .header.revision)"');
+  for (const host of hosts) await host.waitUntil('is_mostly_free');
+  const before = await Promise.all(hosts.map(sizeOf));
+  await defragment();
+  for (const [at, host] of hosts.entries()) assert.ok((await sizeOf(host)) < before[at]!);
+}
+
+export const defragTimer: Scenario = {
+  name: 'defrag-timer',
+  title: 'shrinks every member with the shipped unit, and exports its metrics',
+  async run(cluster, operator) {
+    const { h1 } = cluster;
+    const metrics = '/var/lib/node_exporter/textfile_collector';
+    await h1.run(
+      `tar -xzf /rig/release/*.tar.gz; mkdir -p ${metrics}; echo METRICS=${metrics} >>/etc/etcdkit.env`,
+    );
+    await assertShrinks(cluster, () =>
+      follow(operator, h1, 'weeklyDefrag', `etcdkit-${VERSION}-${PLATFORM}`),
+    );
+    assert.match(await h1.run(`cat ${metrics}/etcdkit-defrag.prom`), /^etcdkit_defrag_members 3$/m);
+    await h1.run('systemctl is-active etcdkit-defrag.timer; systemctl disable --now etcdkit-defrag.timer');
+  },
+};
+
+export const defragCronJob: Scenario = {
+  name: 'defrag-cronjob',
+  title: 'shrinks every member with the shipped CronJob',
+  async run(cluster) {
+    const { h1 } = cluster;
+    const manifest = parse(readPage('packaging/defrag/cronjob.yaml'));
+    manifest.spec.suspend = true;
+    const pod = manifest.spec.jobTemplate.spec.template.spec;
+    pod.nodeSelector['kubernetes.io/hostname'] = h1.name;
+    // Unlike the released image, that of the rig has no entry point.
+    pod.containers[0].command = ['etcdkit'];
+    await h1.run('import_images /rig/etcdkit.tar; kubectl apply -f -', JSON.stringify(manifest));
+    await assertShrinks(cluster, async () => {
+      await h1.run('kubectl -n kube-system create job defrag --from cronjob/etcdkit-defrag');
+      await h1.waitUntil('kube -n kube-system wait job defrag --for condition=Complete --timeout 5s');
+    });
+    assert.match(await h1.run('kube -n kube-system logs job/defrag'), /^Moved the leadership/m);
+    await h1.run('kube -n kube-system delete job/defrag cronjob/etcdkit-defrag');
   },
 };
 

@@ -5,7 +5,7 @@ import { commandsOf } from '../operator.ts';
 import type { Scenario } from '../scenario.ts';
 import { badFlag, fullDisk, healthy, liveKeys, nospace, powerCut, stoppedService } from './cluster-faults.ts';
 import { fleet, gateway } from './fleet.ts';
-import { deletedNamespace, nightlyBackup, upgrade } from './guides.ts';
+import { defragCronJob, deletedNamespace, nightlyBackup, upgrade } from './guides.ts';
 import { lostQuorum, restoreAlone, restoreTwice, stopAndStart } from './install.ts';
 import { emptyCluster, survivorBehind } from './old-data.ts';
 import { lostHost } from './lost-host.ts';
@@ -192,5 +192,6 @@ export const KUBEADM_SCENARIOS: readonly Scenario[] = [
   // These are last. A new member would replay the writes and raise the alarm again, and the others expect etcd 3.6.
   ...withReboot(nospace),
   ...withReboot(liveKeys),
+  defragCronJob,
   upgrade,
 ];

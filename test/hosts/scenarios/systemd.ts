@@ -15,7 +15,7 @@ import {
   stoppedService,
   wrongOwner,
 } from './cluster-faults.ts';
-import { defragCluster, nightlyBackup } from './guides.ts';
+import { defragCluster, defragTimer, nightlyBackup } from './guides.ts';
 import { replaceHangup } from './hangup.ts';
 import {
   earlierRestore,
@@ -175,6 +175,7 @@ export const SYSTEMD_SCENARIOS: readonly Scenario[] = [
   wayBack,
   settingsOfEtcd,
   defragCluster,
+  defragTimer,
   // This one is last, because a new member would replay its writes and raise the alarm again.
   nospace,
   liveKeys,

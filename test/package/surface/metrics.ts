@@ -1,4 +1,4 @@
-/** The metrics of `verify`, `backup`, `backup ls`, `drill` and `serve`, with their types and labels. */
+/** The metrics of `verify`, `backup`, `backup ls`, `drill`, `ctl defrag` and `serve`, with their types and labels. */
 import { mock } from 'node:test';
 import { Registry } from 'prom-client';
 import type { ListedSeriesBackup } from '../../../src/commands/backup/list.ts';
@@ -13,6 +13,7 @@ import { Stats } from '../../../src/server/monitor/stats.ts';
 import { type Gauge, metricsText } from '../../../src/ui/print/metrics.ts';
 import { healthyView } from '../../server/monitor/healthy-view.ts';
 import { fixture } from '../../support/fixtures.ts';
+import { defragGauges } from '../../../src/commands/ctl/defrag.ts';
 import { entry, type Entry } from './entry.ts';
 
 interface Metric {
@@ -70,6 +71,7 @@ export async function describeMetrics(): Promise<Entry[]> {
     ...listLsGauges(),
     ...backupGauges(undefined),
     ...drillGauges(undefined),
+    ...defragGauges(true, [{ endpoint: 'a', tookMs: 1 }]),
   ];
   return [
     ...(await Promise.all(gauges.map(describeGauge))).flat(),

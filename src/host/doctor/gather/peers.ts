@@ -2,12 +2,12 @@
 import { createLookup } from '../../../client/lookup.ts';
 import { formatId } from '../../../format/ids.ts';
 import type { Member } from '../../../format/proto/member-json.ts';
-import { isLoopbackUrl } from '../../../format/urls.ts';
 import type { MemberSummary } from '../../../datadir/summary.ts';
 import { clientPairsOf, dialUrlOf, type PairFile, serverTrustOf } from '../../certificates.ts';
 import type { EtcdSettings } from '../../settings/launch.ts';
 import type { ListedMember, PeerFacts } from '../facts.ts';
 import { haveCommonUrl } from '../model.ts';
+import { atHostOf } from '../../../format/urls.ts';
 import {
   askDowngrade,
   askPeer,
@@ -133,14 +133,6 @@ function withoutAliases(peers: PeerFacts[]): PeerFacts[] {
   return peers
     .filter((peer) => (originalOf(peer) ?? peer) === peer)
     .sort((a, b) => a.url.localeCompare(b.url));
-}
-
-/** Moves a client URL that is valid only on the member's own host, such as one with 0.0.0.0, to the host of its peer URL. */
-function atHostOf(peerUrl: string, clientUrl: string): string {
-  const [host, clientHost = ''] = [peerUrl, clientUrl].map((url) => URL.parse(url)?.hostname);
-  return host && isLoopbackUrl(dialUrlOf(clientUrl)) && !isLoopbackUrl(dialUrlOf(peerUrl))
-    ? clientUrl.replace(clientHost, host)
-    : clientUrl;
 }
 
 /** Returns the answer of the best client URL at which that member answers. */

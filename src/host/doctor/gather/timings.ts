@@ -15,6 +15,7 @@ const HISTOGRAMS = {
   WAL: 'etcd_disk_wal_fsync_duration_seconds',
   database: 'etcd_disk_backend_commit_duration_seconds',
 };
+const LEADER_MOVES = String.raw`grpc_server_handled_total\{grpc_code="OK",grpc_method="MoveLeader"\S*`;
 /** etcd logs a warning for a sync that takes a second. The next bucket of its histogram ends here. */
 const STALL_MS = 1024;
 
@@ -30,6 +31,7 @@ export function parseTimings(metrics: string, nowMs: number): Timings {
     uptimeSeconds: startSeconds && Math.max(Math.round(nowMs / 1000) - startSeconds, 0),
     // The counter includes the first leader.
     leaderChangeCount: Math.max(readValue(metrics, 'etcd_server_leader_changes_seen_total') - 1, 0),
+    leaderMoveCount: readValue(metrics, LEADER_MOVES),
     syncs: (['WAL', 'database'] as const).map((part) => parseSyncs(metrics, part)),
   };
 }

@@ -80,7 +80,8 @@ has_started() {
 
 # Replaces the program of etcd, as a package does: install_release 3.6
 install_release() {
-  install "/rig/upgrade/$1/etcd" /usr/bin/etcd.new
+  printf '#!/bin/sh\nexec /rig/upgrade/%s/oracle etcd "$@"\n' "$1" >/usr/bin/etcd.new
+  chmod 755 /usr/bin/etcd.new
   mv /usr/bin/etcd.new /usr/bin/etcd
 }
 
