@@ -46,8 +46,11 @@ async function sendAmbiguousRequests(server: EtcdServer): Promise<void> {
   await ask(server, ['user', 'grant-role', 'root', 'root']);
   await call(server, 'Maintenance/Alarm', alarmRequest, alarm);
   await ask(server, ['auth', 'enable']);
-  await ask({ ...server, user: 'guest:secret' }, ['del', 'protected']).catch(() => {});
+  await assert.rejects(ask({ ...server, user: 'guest:secret' }, ['del', 'protected']), /permission denied/);
   await ask({ ...server, user: 'root:secret' }, ['auth', 'disable']);
+  for (const action of [ALARM_ACTION.activate, ALARM_ACTION.deactivate])
+    await call(server, 'Maintenance/Alarm', alarmRequest, { ...alarm, action, alarm: ALARM_TYPE.corrupt });
+  await transact(server, [putOp('without space')]).catch(() => {});
   await call(server, 'Maintenance/Alarm', alarmRequest, { ...alarm, action: ALARM_ACTION.deactivate });
 }
 

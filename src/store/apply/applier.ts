@@ -170,14 +170,19 @@ export class Applier {
     const oldest = this.#oldestRules(rules);
     const { perm } = request.authRoleGrantPermission ?? {};
     if (oldest.mayGrantEmptyRange && perm && !isPermissible(perm)) return true;
-    const passes = (tried: InternalRaftRequest, onlyAlarm?: number): boolean =>
-      attempt(name, () => this.#check(name, tried, onlyAlarm)).rejection === undefined;
+    const passes = (tried: InternalRaftRequest): boolean =>
+      attempt(name, () => this.#check(name, tried)).rejection === undefined;
+    const passesEarlyRelease = (alarm: number): boolean =>
+      attempt(name, () => {
+        this.#alarms.check(name, request, alarm);
+        if (alarm === ALARM_TYPE.none) checkPermission(name, request, this);
+      }).rejection === undefined;
     if (passes(request)) return false;
     // The alarm that replaces the checks is the last one raised. That can have happened before the first entry.
     const { lastRaised } = this.#alarms;
     const replacing = lastRaised === undefined ? this.alarms().map(({ alarm }) => alarm) : [lastRaised];
     const mayReplace = oldest.alarmReplacesChecks || rules.alarmReplacesChecks;
-    if (mayReplace && replacing.some((alarm) => passes(request, alarm))) return true;
+    if (mayReplace && replacing.some(passesEarlyRelease)) return true;
     const txn = request.txn && (rules.dropsTxnReads ? withoutReads(request.txn) : request.txn);
     return txn !== undefined && passes({ ...request, txn: asCheckedByEarlyReleases(txn) });
   }
@@ -202,7 +207,7 @@ export class Applier {
 
   #check(name: RequestName, request: InternalRaftRequest, onlyAlarm?: number): void {
     this.#alarms.check(name, request, onlyAlarm);
-    if (onlyAlarm === undefined || onlyAlarm === ALARM_TYPE.none) checkPermission(name, request, this);
+    checkPermission(name, request, this);
   }
 
   /** Checks and applies a request. For `onlyAlarm`, see `ReplayRules.alarmReplacesChecks`. */

@@ -13,8 +13,9 @@ export interface ReplayRules {
    */
   dropsTxnReads: boolean;
   /**
-   * Whether raising an alarm makes etcd check only that alarm and skip all other checks, including auth. In these
-   * versions, clearing one alarm also stops the enforcement of all alarms. Both effects last until the next restart.
+   * Whether raising an alarm makes etcd enforce only that alarm. In these versions, clearing one alarm also stops the
+   * enforcement of all alarms. Both effects last until the next restart. Releases before 3.5.36 then also skip the
+   * permissions. No file records the patch release, so the replay checks them, and reports a denial as disputed.
    * Source: `Alarm` in etcd v3.5 server/etcdserver/apply.go.
    */
   alarmReplacesChecks: boolean;

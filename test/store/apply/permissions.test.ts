@@ -1,5 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { ALARM_ACTION, ALARM_TYPE } from '../../../src/format/proto/rpcpb.ts';
+import { REPLAY_RULES } from '../../../src/store/apply/replay-rules.ts';
 import { text } from '../database-builder.ts';
 import { addRole, addUser, ENABLE, giveRole, permit } from './accounts.ts';
 import { grant, put, remove, type Request, StateMachine } from './state-machine.ts';
@@ -49,6 +51,21 @@ for (const [name, request, rejection] of cases) {
     const header = { username: 'u', authRevision: REVISION };
     assert.equal(state.ask({ header, ...request }), rejection);
     if (rejection) assert.deepEqual(state.records(), ['2.0 z=', '3.0 o=']);
+  });
+}
+
+for (const [version, isDisputed] of [
+  ['3.4', true],
+  ['3.5', true],
+  ['3.6', undefined],
+] as const) {
+  test(`a key survives a forbidden deletion under an alarm in a replay as ${version}`, () => {
+    const state = guarded();
+    state.accept({ alarm: { action: ALARM_ACTION.activate, memberId: 1n, alarm: ALARM_TYPE.nospace } });
+    const header = { username: 'u', authRevision: REVISION };
+    const outcome = state.request({ header, ...remove('o') }, REPLAY_RULES[version]);
+    assert.deepEqual([outcome.rejection?.message, outcome.isDisputed], [DENIED, isDisputed]);
+    assert.deepEqual(state.records(), ['2.0 z=', '3.0 o=']);
   });
 }
 

@@ -5,6 +5,7 @@ import { keyValue } from '../../../src/format/proto/mvccpb.ts';
 import { ENTRY_TYPE } from '../../../src/format/proto/raftpb.ts';
 import { type InternalRaftRequest, internalRaftRequest } from '../../../src/format/proto/rpcpb.ts';
 import { Applier, type ApplierOptions, type Outcome } from '../../../src/store/apply/applier.ts';
+import type { ReplayRules } from '../../../src/store/apply/replay-rules.ts';
 import { Overlay } from '../../../src/store/backend/overlay.ts';
 import { RecordView } from '../../../src/store/mvcc/record.ts';
 import { MvccStore } from '../../../src/store/mvcc/store.ts';
@@ -29,10 +30,10 @@ export class StateMachine {
     return rejection?.message;
   }
 
-  /** Applies a request as a live server does, and returns its outcome. */
-  request(request: Request): Outcome {
+  /** Applies a request as a live server does or by `rules`, and returns its outcome. */
+  request(request: Request, rules?: ReplayRules): Outcome {
     const data = internalRaftRequest.encode(request);
-    return this.applier.apply({ index: ++this.#index, term: 3, type: ENTRY_TYPE.normal, data });
+    return this.applier.apply({ index: ++this.#index, term: 3, type: ENTRY_TYPE.normal, data }, {}, rules);
   }
 
   /** Applies a request, and returns the reason if it is rejected. */
