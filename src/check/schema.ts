@@ -14,7 +14,7 @@ import { role, user } from '../format/proto/authpb.ts';
 import { decodeObject } from '../format/proto/member-json.ts';
 import { ALARM_TYPE, type AlarmMember, alarmName } from '../format/proto/rpcpb.ts';
 import { findPeerUrlProblem } from '../format/urls.ts';
-import { findUnsupportedVersion } from '../datadir/data-version.ts';
+import { findUnsupportedVersion, newerVersionFinding } from '../datadir/data-version.ts';
 import { nonUtf8Name } from '../datadir/upgrade.ts';
 import { checkBucketsExist } from '../store/database.ts';
 import { SCHEDULED_KEY } from '../store/mvcc/marks.ts';
@@ -35,7 +35,7 @@ import {
   schemaTraitsOf,
   schemaVersionOf,
 } from '../store/schema/state.ts';
-import { compareMinor, NEWEST_VERSION, parseVersion, traitsOf } from '../store/versions.ts';
+import { NEWEST_VERSION, parseVersion, traitsOf } from '../store/versions.ts';
 import { hinted, step } from '../base/text/step.ts';
 import { sh } from '../base/text/shell.ts';
 import { isCanonical } from './canonical.ts';
@@ -58,7 +58,7 @@ export function checkSchema(walk: DatabaseWalk, sink: FindingSink): SchemaState 
   const file = walk.bolt.source.name;
   const malformed: Finding[] = [];
   const state = decodeSchema(walk.rows, { file, report: (finding) => malformed.push(finding) });
-  const unsupported = newerVersionFinding(state, file);
+  const unsupported = newerVersionFinding(state, undefined, file);
   if (unsupported) {
     sink(unsupported);
     return state;
@@ -86,20 +86,6 @@ export function checkSchema(walk: DatabaseWalk, sink: FindingSink): SchemaState 
   checkMarks(walk, report);
   if (isRead('lease')) checkKeyLeases(walk, report);
   return state;
-}
-
-/** Returns a finding for the database of a newer etcd, whose rules are unknown. */
-export function newerVersionFinding({ storageVersion }: SchemaState, file: string): Finding | undefined {
-  const storage = parseVersion(storageVersion ?? '');
-  const newest = parseVersion(NEWEST_VERSION)!;
-  if (storage?.major !== newest.major || compareMinor(storage, newest) <= 0) return undefined;
-  return {
-    code: 'schema.unsupported',
-    severity: 'fatal',
-    where: { file, bucket: 'meta' },
-    message: `storage version ${storageVersion} is not known to this build`,
-    hint: 'use a newer etcdkit',
-  };
 }
 
 /** Returns the finding for data that is older than all known versions. It is a note, because it can be restored. */
@@ -233,8 +219,7 @@ function checkVersions({ storageVersion, clusterVersion }: SchemaState, report: 
     report('schema.version', 'lossy', message, 'meta');
   }
   if (clusterVersion === undefined) return;
-  // During an upgrade the cluster version rises before the storage version.
-  const minorMax = Math.max(parseVersion(NEWEST_VERSION)!.minor, (storage?.minor ?? 0) + 1);
+  const minorMax = parseVersion(NEWEST_VERSION)!.minor;
   const minor = /^3\.(\d+)\.0$/.exec(clusterVersion)?.[1];
   if (minor !== undefined && Number(minor) <= minorMax) return;
   const message = `cluster version ${clusterVersion} is impossible: expected 3.N.0, at most 3.${minorMax}.0`;

@@ -11,7 +11,7 @@ import { readSchemaLeniently } from '../datadir/schema-reader.ts';
 import type { SchemaState } from '../store/schema/state.ts';
 import { countsAsDamage } from './outcome.ts';
 import { type Facts, Findings, type VerifyReport } from './report.ts';
-import { newerVersionFinding } from './schema.ts';
+import { newerVersionFinding } from '../datadir/data-version.ts';
 import { changed, buildVerifyReport, TRIES, unreadable, versionFacts } from './verdict.ts';
 import type { CheckOptions } from './verify.ts';
 import { checkWal } from './wal.ts';
@@ -60,7 +60,7 @@ async function checkOnce(path: string, input: WalPaths, options: LogOptions): Pr
     memberDir === undefined ? {} : readState(database ?? memberDatabasePath(memberDir), sink);
   const pacer = new Pacer({ signal: options.signal, progress: options.progress });
   const report = { path, kind: input.kind, bytes: [], facts };
-  const newer = state && newerVersionFinding(state, database!);
+  const newer = state && newerVersionFinding(state, undefined, database!);
   if (newer) sink(newer);
   const start = newer ? { starts: [] } : await checkWal({ ...report, input, state, sink, pacer });
   await options.checkFacts?.(facts, sink);

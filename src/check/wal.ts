@@ -20,7 +20,7 @@ import { envelope } from '../format/proto/snappb.ts';
 import { parseReceivedName, parseSnapName, receivedName } from '../format/snap/file.ts';
 import { listSegments, type WalReader } from '../format/wal/reader.ts';
 import type { ByteLine } from '../input/byte-line.ts';
-import { detectDataVersion, findUnsupportedVersion } from '../datadir/data-version.ts';
+import { detectDataVersion, findUnsupportedVersion, newerVersionFinding } from '../datadir/data-version.ts';
 import type { EffectiveWal } from '../datadir/effective-wal.ts';
 import { findStrayEntry, memberDatabasePath, type WalPaths } from '../datadir/paths.ts';
 import { readSnap, type Snap } from '../datadir/snap-reader.ts';
@@ -78,6 +78,11 @@ export async function checkWal(options: WalCheckOptions): Promise<StartOutcome> 
     return { starts: [] };
   }
   const { wal, findings, isDamaged } = await readWal(segments, 'check', options.pacer);
+  const newer = newerVersionFinding(undefined, wal, walDir);
+  if (newer) {
+    sink(newer);
+    return { starts: [] };
+  }
   for (const finding of findings) sink(finding);
   const isWhole = findings.every(({ severity }) => severity !== 'fatal');
   const scan = { wal, snaps, snapNames: names, isWhole };

@@ -5,7 +5,7 @@
  * Source: etcd v3.6 server/etcdserver/bootstrap.go.
  */
 import type { Pacer } from '../base/work/pacer.ts';
-import { CorruptError, RefusedError } from '../errors.ts';
+import { CorruptError, RefusedError, UnsupportedError } from '../errors.ts';
 import { Applier, type ApplierOptions, type Outcome } from '../store/apply/applier.ts';
 import { RestrictedError, type Restriction } from '../store/apply/rejected.ts';
 import { REPLAY_RULES } from '../store/apply/replay-rules.ts';
@@ -13,7 +13,7 @@ import type { Backend } from '../store/backend/backend.ts';
 import { findRecreatedKeys } from '../store/mvcc/compaction.ts';
 import type { IndexedRecords } from '../store/mvcc/index-records.ts';
 import { MvccStore } from '../store/mvcc/store.ts';
-import { knownVersion, TRAITS, type Version } from '../store/versions.ts';
+import { isFutureVersion, knownVersion, TRAITS, type Version } from '../store/versions.ts';
 import type { EffectiveWal, WalEntry } from './effective-wal.ts';
 import { Reapplication } from './reapplication.ts';
 
@@ -157,14 +157,24 @@ export async function replayEntries(
       if (bypassed && !READ_ONLY_REQUESTS.includes(what))
         ambiguous.push({ index, what, reason: bypassed.message });
     } catch (error) {
+      assertKnownRules(applier);
       if (!onMalformed || !(error instanceof CorruptError) || error.where?.file !== at.file) throw error;
       onMalformed(error, index);
       break;
     }
     if (pacer.isDue()) await pacer.yieldIfDue(index - from, 0, 'entries');
   }
+  if (counts.has('clusterVersionSet')) assertKnownRules(applier);
   const to = applier.consistentIndex;
   return { from, to, counts, rejected, ambiguous, disputed, revisionBefore, revision: keys.revision };
+}
+
+/** Throws `schema.unsupported` if the entries have taken the cluster to a version that is newer than this build. */
+function assertKnownRules({ cluster: { version } }: Applier): void {
+  if (!isFutureVersion(version)) return;
+  throw new UnsupportedError('schema.unsupported', `cluster version ${version} is not known to this build`, {
+    hint: 'use a newer etcdkit',
+  });
 }
 
 /** Returns whether a member of the cluster may apply entries again when it restarts. */

@@ -37,7 +37,7 @@ export interface AuthOptions {
 }
 
 export interface ServicesOptions {
-  /** Emulated etcd version and the release reported to clients, such as `3.6` and `3.6.16`. */
+  /** Emulated etcd version and the release reported to clients, such as `3.6` and `3.6.18`. */
   emulated: Version;
   version: string;
   /** Maximum database size in bytes. Negative for no limit. */

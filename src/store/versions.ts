@@ -41,7 +41,7 @@ export interface Traits {
 export const TRAITS: Readonly<Record<Version, Traits>> = {
   '3.4': {
     supportedAs: '3.5',
-    release: '3.5.35',
+    release: '3.5.37',
     storesTerm: false,
     keepsBucketsCurrent: false,
     updatesMemberRows: true,
@@ -55,7 +55,7 @@ export const TRAITS: Readonly<Record<Version, Traits>> = {
   },
   '3.5': {
     supportedAs: '3.5',
-    release: '3.5.35',
+    release: '3.5.37',
     storesTerm: true,
     keepsBucketsCurrent: true,
     updatesMemberRows: false,
@@ -69,7 +69,7 @@ export const TRAITS: Readonly<Record<Version, Traits>> = {
   },
   '3.6': {
     supportedAs: '3.6',
-    release: '3.6.16',
+    release: '3.6.18',
     storesTerm: true,
     keepsBucketsCurrent: true,
     updatesMemberRows: true,
@@ -83,7 +83,7 @@ export const TRAITS: Readonly<Record<Version, Traits>> = {
   },
   '3.7': {
     supportedAs: '3.7',
-    release: '3.7.3',
+    release: '3.7.5',
     storesTerm: true,
     keepsBucketsCurrent: true,
     updatesMemberRows: true,
@@ -143,6 +143,13 @@ export function parseVersion(text: string): MinorVersion | undefined {
 /** Returns a negative number, zero or a positive number as `a` is older than, equal to or newer than `b`. */
 export function compareMinor(a: MinorVersion, b: MinorVersion): number {
   return a.major - b.major || a.minor - b.minor;
+}
+
+/** Returns whether a text names a later version than this build knows, of the same or the next major version. */
+export function isFutureVersion(text: string | undefined): boolean {
+  const version = parseVersion(text ?? '');
+  const newest = parseVersion(NEWEST_VERSION)!;
+  return version !== undefined && compareMinor(version, newest) > 0 && version.major <= newest.major + 1;
 }
 
 /** Returns whether a release such as `3.7.1` precedes `first`, a release of the same minor version. */

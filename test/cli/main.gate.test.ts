@@ -33,7 +33,7 @@ test('reports a full disk on stdout', { skip: !existsSync('/dev/full') && 'needs
 
 test('version follows ETCDKIT_COMPAT', () => {
   assert.deepEqual(runProgram(['version'], { ETCDKIT_COMPAT: '3.7' }), {
-    stdout: 'etcdutl version: 3.7.3\nAPI version: 3.7\n',
+    stdout: 'etcdutl version: 3.7.5\nAPI version: 3.7\n',
     stderr: '',
     exitCode: 0,
   });

@@ -16,13 +16,14 @@ import { test, type TestContext } from 'node:test';
 import { gzipSync } from 'node:zlib';
 import { readAt } from '../../src/base/fs/source.ts';
 import { role } from '../../src/format/proto/authpb.ts';
-import { ALARM_ACTION, ALARM_TYPE } from '../../src/format/proto/rpcpb.ts';
+import { ALARM_ACTION, ALARM_TYPE, internalRaftRequest } from '../../src/format/proto/rpcpb.ts';
 import { v2Request } from '../../src/format/proto/v2pb.ts';
 import { emptyDatabase } from '../../src/store/empty-database.ts';
 import { put } from '../store/apply/state-machine.ts';
 import { runCommand } from '../support/command.ts';
 import { fixture, readFixture } from '../support/fixtures.ts';
 import { appendTo, copyFixture, editRows } from '../support/member-copy.ts';
+import { membersIn } from '../support/migration.ts';
 import { NEEDS_LEVELDB, NEEDS_LOCKS, needsLinux } from '../support/needs.ts';
 import { scratch } from '../support/scratch.ts';
 import { databasePath, SimulatedMember, walPath } from '../support/simulated-member.ts';
@@ -118,6 +119,32 @@ test('does not treat the directory of a newer etcd as damage', async (t) => {
     [1, 1, 5, 5],
   );
 });
+
+for (const place of ['WAL', 'bucket cluster']) {
+  test(`does not treat an upgrade to a newer etcd that has reached the ${place} as damage`, async (t) => {
+    const dataDir = copyFixture(scratch(t), '3.7', 'data');
+    const { lastIndex, schema } = (await membersIn(dataDir)).state;
+    const data = internalRaftRequest.encode({ header: { id: 1n }, clusterVersionSet: { ver: '3.8.0' } });
+    const [term, index] = [schema.term!, lastIndex + 1];
+    appendTo(dataDir, (writer) =>
+      writer.entry({ type: 0, term, index, data }).state({ term, commit: index }),
+    );
+    if (place !== 'WAL') await editRows(dataDir, 'cluster', { clusterVersion: '3.8.0' });
+    assert.deepEqual(
+      await exitCodesOf(
+        ['verify', dataDir],
+        ['verify', dataDir, '--layers', 'WAL'],
+        ['upgrade', 'check', dataDir, '--to', '3.7'],
+        ['migrate', '--data-dir', dataDir, '--target-version', '3.7'],
+        ['compare', dataDir, dataDir],
+        ['recover', dataDir],
+        ['bundle', 'create', dataDir, '-o', join(scratch(t), 'bundle.tar')],
+        ['save', '--data-dir', dataDir, '-o', join(scratch(t), 'saved.db')],
+      ),
+      [1, 1, 5, 5, 5, 5, 5, 5],
+    );
+  });
+}
 
 test('finds an empty proxy directory in every command, and in an archive', NEEDS_TAR, async (t) => {
   const dataDir = await (await SimulatedMember.start(t)).directory();

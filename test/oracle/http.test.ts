@@ -14,9 +14,9 @@ import { etcdctl, freeMemberPorts, skipReason, startEtcd, type Version } from '.
 import { serveHttp } from '../server/transport/server-under-test.ts';
 
 const RELEASES = {
-  '3.5': { serverVersion: '3.5.35', clusterVersion: '3.5.0', storageVersion: undefined },
-  '3.6': { serverVersion: '3.6.16', clusterVersion: '3.6.0', storageVersion: '3.6.0' },
-  '3.7': { serverVersion: '3.7.3', clusterVersion: '3.7.0', storageVersion: '3.7.0' },
+  '3.5': { serverVersion: '3.5.37', clusterVersion: '3.5.0', storageVersion: undefined },
+  '3.6': { serverVersion: '3.6.18', clusterVersion: '3.6.0', storageVersion: '3.6.0' },
+  '3.7': { serverVersion: '3.7.5', clusterVersion: '3.7.0', storageVersion: '3.7.0' },
 } as const;
 
 async function ours(

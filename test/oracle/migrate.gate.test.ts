@@ -1,6 +1,7 @@
 // Migrates real data and starts the real target version on it. Covers every ordered pair of 3.5, 3.6 and 3.7, with and
 // without a .snap file after the last version entry and v2 request. Where `migrate` refuses, upstream's result must
-// fail to start, and ours must start with the fix. `upgrade check` runs on each directory first.
+// fail to start, unless the refusal names a patch release, and ours must start with the fix. `upgrade check` runs on each
+// directory first.
 import assert from 'node:assert/strict';
 import {
   cpSync,
@@ -130,6 +131,12 @@ async function assertUpstreamDies(dataDir: string, from: Tested, to: Tested, por
   );
 }
 
+/** Checks the hint of a refusal that protects only the early releases of 3.7. */
+async function assertLaterReleaseStarts(dataDir: string, ports: Ports): Promise<void> {
+  await assert.rejects(run(dataDir, '3.7'), { hint: /^etcd 3\.7\.4 or later needs no migration/ });
+  await (await startEtcd('3.7', { dataDir, ports })).kill();
+}
+
 /**
  * Starts the target twice. Checks that keys are unchanged, members respond, writes succeed and the cluster version
  * updates.
@@ -202,7 +209,8 @@ for (const from of TESTED) {
             await assert.rejects(run(dataDir, to), BLOCKED);
             const plain = copyOf(source, `${name}-to-${to}-plain`);
             t.after(() => rmSync(plain, { recursive: true, force: true }));
-            await assertUpstreamDies(plain, from, to, source.ports);
+            if (to === '3.7') await assertLaterReleaseStarts(plain, source.ports);
+            else await assertUpstreamDies(plain, from, to, source.ports);
             const report = await run(dataDir, to, { fixClusterVersion: true });
             assert.ok(report.fixes.length > 0);
           } else {

@@ -113,7 +113,7 @@ export function etcdutl(
   return runTool(version, 'etcdutl', args, options);
 }
 
-/** Runs real `bbolt` (1.5.0, from the 3.7 build). */
+/** Runs real `bbolt` (1.5.1, from the 3.7 build). */
 export function bbolt(args: readonly string[], options: ToolOptions = {}): Promise<ToolResult> {
   return runTool('3.7', 'bbolt', args, options);
 }

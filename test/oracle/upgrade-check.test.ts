@@ -6,6 +6,9 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'n
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
+import { verify } from '../../src/check/verify.ts';
+import { upgradeCheck } from '../../src/commands/upgrade-check/check-cluster.ts';
+import { plainContext } from '../../src/context.ts';
 import { encodeMember, type Member } from '../../src/format/proto/member-json.ts';
 import { internalRaftRequest } from '../../src/format/proto/rpcpb.ts';
 import { v2Request } from '../../src/format/proto/v2pb.ts';
@@ -13,8 +16,9 @@ import { decodeSnapFile, encodeSnapFile } from '../../src/format/snap/file.ts';
 import { unpacked } from '../support/fixtures.ts';
 import { appendTo, copyFixture, copyMember, editRows } from '../support/member-copy.ts';
 import { membersIn } from '../support/migration.ts';
-import { skipReason } from './etcd.ts';
-import { assertRight, type Target } from './upgrade-verdict.ts';
+import { until } from '../support/wait.ts';
+import { freeMemberPorts, skipReason, startEtcd } from './etcd.ts';
+import { assertRight, type Target, verdictOn } from './upgrade-verdict.ts';
 
 const TARGETS: readonly Target[] = ['3.5', '3.6', '3.7'];
 const skip = TARGETS.map((version) => skipReason(version)).find((reason) => reason !== false) ?? false;
@@ -154,7 +158,7 @@ const CASES: readonly Case[] = [
     what: 'a v2 request of 3.5 itself behind the .snap file',
     from: '3.5',
     change: (dataDir) => append(dataDir, v2Put('/0/version', '3.5.0')),
-    said: { '3.6': [], '3.7': [V2_REQUEST] },
+    said: { '3.6': [], '3.7': [] },
   },
   {
     what: 'a newer cluster version that has not reached the database',
@@ -197,10 +201,43 @@ describe('the verdict matches the behavior of the real target', { skip, concurre
       test(`a database behind its WAL, ${from} to ${to}`, async () => {
         const tail = unpacked(`tail/tail-before-${from}.tar.gz`, `tail-${from}/member`);
         const codes = await assertRight(copyMember(folder, tail, `tail${from}-${to}`), to);
-        const isReady = from === to || (from < to && !(from === '3.5' && to === '3.7'));
+        const isReady = from <= to;
         assert.equal(codes.length === 0, isReady, codes.join());
       });
     }
+  }
+
+  for (const place of ['flag', 'file']) {
+    test(`a v2 key in the .snap file, with the check skipped by a ${place}`, async () => {
+      const dataDir = copyFixture(folder, '3.5', `skip-${place}`);
+      plantV2Key(dataDir);
+      const ports = await freeMemberPorts();
+      const configFile = `${dataDir}.yaml`;
+      const settings = {
+        'data-dir': dataDir,
+        'v2-deprecation': 'write-only-skip-check',
+        'listen-client-urls': `http://127.0.0.1:${ports.client}`,
+        'advertise-client-urls': `http://127.0.0.1:${ports.client}`,
+        'listen-peer-urls': `http://127.0.0.1:${ports.peer}`,
+      };
+      writeFileSync(configFile, JSON.stringify(settings));
+      const report = await upgradeCheck(dataDir, { targetVersion: '3.6', configFile }, plainContext());
+      assert.equal(report.verdict, 'ready');
+      assert.equal(report.findings.find(({ code }) => code === V2_CONTENT)?.severity, 'note');
+      const early = await verdictOn(dataDir, '3.6', { skipsV2Check: true, targetRelease: '3.6.12' });
+      assert.match(early.findings[0]!.hint!, /^upgrade to etcd 3\.6\.13 or later/);
+
+      const args = [
+        place === 'flag' ? '--v2-deprecation=write-only-skip-check' : `--config-file=${configFile}`,
+      ];
+      const server = await startEtcd('3.6', { dataDir, ports, args });
+      try {
+        await until(async () => (await verdictOn(dataDir, '3.6')).storageVersion === '3.6.0');
+      } finally {
+        await server.stop();
+      }
+      assert.equal((await verify(dataDir)).damageCount, 0);
+    });
   }
 
   for (const to of ['3.6', '3.7'] as const) {

@@ -7,7 +7,8 @@ import { after, before, describe, test, type TestContext } from 'node:test';
 import { setTimeout as delay } from 'node:timers/promises';
 import { encodeMember } from '../../src/format/proto/member-json.ts';
 import { fixture } from '../support/fixtures.ts';
-import { copyFixture, editRows } from '../support/member-copy.ts';
+import type { FindingJson } from '../../src/ui/report-entry.ts';
+import { copyFixture, copyMember, editRows } from '../support/member-copy.ts';
 import { runMigrate } from '../support/migration.ts';
 import { until } from '../support/wait.ts';
 import {
@@ -60,8 +61,17 @@ describe('following a hint resolves the finding', { skip, concurrency: 3 }, () =
     const ports = await freeMemberPorts();
     await runOnce(t, '3.5', dataDir, { ports });
     await runOnce(t, '3.6', dataDir, { ports });
-    assert.deepEqual(await assertRight(dataDir, '3.7', { start: { ports } }), ['upgrade.v2-request']);
+    const findObstacle = async (targetRelease?: string): Promise<FindingJson | undefined> =>
+      (await verdictOn(dataDir, '3.7', { targetRelease })).findings.find(
+        ({ code }) => code === 'upgrade.v2-request',
+      );
+    for (const release of [undefined, '3.7.3'])
+      assert.match((await findObstacle(release))!.hint!, /^upgrade to etcd 3\.7\.4 or later/);
+    assert.equal(await findObstacle('3.7.4'), undefined);
+    const copy = copyMember(folder, join(dataDir, 'member'), 'hurry-copy');
+    assert.deepEqual(await assertRight(copy, '3.7', { start: { ports } }), []);
     await runOnce(t, '3.6', dataDir, { ports, snapshotCount: 1 });
+    assert.equal(await findObstacle(), undefined);
     assert.deepEqual(await assertRight(dataDir, '3.7', { start: { ports } }), []);
   });
 
@@ -145,7 +155,7 @@ async function makeCluster(
   return { members: placed, servers };
 }
 
-test('skipping a minor version in a cluster makes the new member exit', { skip }, async (t) => {
+test('skipping a minor version in a cluster gives the new member a wrong list', { skip }, async (t) => {
   const { members, servers } = await makeCluster(t, '3.5', 'skipping');
   await servers[2]!.stop();
   const { findings } = await verdictOn(members[2]!.dataDir, '3.7');
@@ -156,11 +166,12 @@ test('skipping a minor version in a cluster makes the new member exit', { skip }
   const upgraded = await startEtcd('3.7', members[2]!);
   t.after(() => upgraded.kill());
   await servers[1]!.stop();
-  const again = await startEtcd('3.5', members[1]!);
+  const again = await startEtcd('3.5', { ...members[1]!, name: 'renamed' });
   t.after(() => again.kill());
-  const end = /cannot parse invalid wire-format data/;
-  for (let i = 0; i < 100 && !end.test(upgraded.log()); i++) await delay(100);
-  assert.match(upgraded.log(), end);
+  await ask(upgraded, ['put', 'a', 'b']);
+  // etcd 3.7 skips the v2 request with which a member of 3.5 publishes itself. Before 3.7.4, it exits there.
+  assert.match((await ask(again, ['member', 'list'])).stdout, /renamed/);
+  assert.doesNotMatch((await ask(upgraded, ['member', 'list'])).stdout, /renamed/);
 });
 
 test('on three members, one hint of check and migrate resolves the v2 requests', { skip }, async (t) => {
@@ -176,7 +187,7 @@ test('on three members, one hint of check and migrate resolves the v2 requests',
     await servers[at]!.stop();
     const { findings } = await verdictOn(dataDir, '3.7');
     const { hint } = findings.find(({ code }) => code === 'upgrade.v2-request')!;
-    const cure = /^on each member in turn, start etcd 3\.6 with --snapshot-count=1, write a key/m;
+    const cure = /^(?:or, )?on each member in turn, start etcd 3\.6 with --snapshot-count=1, write a key/m;
     assert.match(hint!, cure);
     assert.doesNotMatch(hint!, /etcdkit migrate/);
     await assert.rejects(runMigrate(dataDir, '3.7', { fixClusterVersion: true }), { hint: cure });

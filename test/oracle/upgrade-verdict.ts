@@ -8,6 +8,7 @@ import type { FindingJson } from '../../src/ui/report-entry.ts';
 import { plainContext } from '../../src/context.ts';
 import { checkUpgrade, type TargetServer } from '../../src/commands/upgrade-check/upgrade-check.ts';
 import type { UpgradeCheckResult } from '../../src/commands/upgrade-check/types.ts';
+import { TRAITS } from '../../src/store/versions.ts';
 import { ask, type EtcdServer, etcdctl, OracleError, type StartOptions, startEtcd } from './etcd.ts';
 
 export type Target = TargetServer['to'] & ('3.5' | '3.6' | '3.7');
@@ -17,8 +18,9 @@ const REASONS: Record<string, RegExp> = {
   'upgrade.storage-version': /version \\"3\.\d\.0\\" is not supported/,
   'upgrade.cluster-version': /server version is lower than determined cluster version/,
   'upgrade.downgrade': /server version is not allowed to join when downgrade is enabled/,
-  'upgrade.v2-request': /cannot parse invalid wire-format data/,
-  'upgrade.v2-content': /disallowed custom content in v2store|disallowed v2 WAL|invalid wire-format data/,
+  'upgrade.v2-request': /non-metadata legacy v2 request/,
+  'upgrade.v2-content':
+    /disallowed custom content in v2store|disallowed v2 WAL|non-metadata legacy v2 request/,
   'upgrade.learners': /too many learner members in cluster/,
   'upgrade.membership':
     /member unknown|removed all voters|sent MsgPreVote request to|newRaft \w+ \[peers: \[\]/,
@@ -60,7 +62,7 @@ export async function assertRight(
   to: Target,
   { start = {}, check = {} }: { start?: Partial<StartOptions>; check?: Partial<TargetServer> } = {},
 ): Promise<string[]> {
-  const report = await verdictOn(dataDir, to, check);
+  const report = await verdictOn(dataDir, to, { targetRelease: TRAITS[to].release, ...check });
   const isFatal = ofSeverity(report, 'fatal').length > 0;
   // etcd's runtime self-checks would stop servers that otherwise keep running.
   const options = { dataDir, unsafeNoFsync: true, ...start, env: { ETCD_VERIFY: '' } };

@@ -10,7 +10,7 @@ import { OPEN_AUTH } from './open-access.ts';
 test('lists exactly the paths of the served methods', () => {
   const { methods } = makeServices(new MemoryCore(), {
     emulated: '3.6',
-    version: '3.6.16',
+    version: '3.6.18',
     quotaBytes: -1,
     txnOperationsMax: 128,
     requestSizeMax: 1000,

@@ -48,7 +48,7 @@ export class WithUsers {
     this.core = core;
     this.services = makeServices(core, {
       emulated: options.emulated ?? '3.6',
-      version: '3.6.16',
+      version: '3.6.18',
       quotaBytes: -1,
       txnOperationsMax: 128,
       requestSizeMax: 1 << 20,

@@ -5,6 +5,7 @@ import { listDivergingChanges } from '../../datadir/divergence.ts';
 import type { EffectiveWal } from '../../datadir/effective-wal.ts';
 import type { MemberState } from '../../datadir/member-state.ts';
 import { afterFix, type Fix, planFix } from '../../datadir/upgrade-fix.ts';
+import { assertNotNewer } from '../../datadir/data-version.ts';
 import { clusterVersionFor, type Obstacle, obstaclesTo } from '../../datadir/upgrade.ts';
 import type { Edits } from '../../store/rewrite.ts';
 import { editsOf, mergeEdits, planMigration, storageVersionEdits } from '../../store/schema/migrate.ts';
@@ -74,6 +75,7 @@ export function parseTarget(text: string): MinorVersion {
  */
 export function planAll(state: MemberState, log: EffectiveWal, options: PlanOptions): MigrationPlan {
   const { target, isFixing, isForced } = options;
+  if (!isForced) assertNotNewer(state.schema, log, options.dataDir);
   const found = obstaclesTo(target, state);
   // An earlier fix may have been killed before it replaced the database. The member then has no obstacle, but the
   // database still stores a cluster version that is too new, so the fix has to run again.
@@ -123,7 +125,19 @@ function clusterHint(found: readonly Obstacle[], { dataDir, walDir, from, target
   const check = sh`etcdkit upgrade check ${argument(dataDir)}${wal} --to ${argument(version)}`;
   const upgrade = 'upgrade without migrate, because etcd raises the storage version itself';
   if (!v2) return step(upgrade, check);
-  return [v2.message, snapshotSteps(traitsOf(from).supportedAs), step(`then ${upgrade}`, check)];
+  return [
+    v2.message,
+    ...releaseHints(found),
+    snapshotSteps(traitsOf(from).supportedAs),
+    step(`then ${upgrade}`, check),
+  ];
+}
+
+/** Returns the patch release as a remedy, if it lifts every obstacle. */
+function releaseHints(found: readonly Obstacle[]): Sentence[] {
+  const [first] = found;
+  if (!first || found.some(({ liftedIn }) => liftedIn === undefined)) return [];
+  return [`etcd ${first.liftedIn} or later needs no migration: it starts from the files as they are`];
 }
 
 /** Plans the fix. Throws if the WAL has intact records after a torn write, because the fix would discard them. */
@@ -173,9 +187,10 @@ function planSteps(
 
 function blockedBy(remaining: readonly Obstacle[], { target }: PlanOptions): RefusedError {
   const reasons = remaining.map(({ message }) => message).join('; ');
+  const verb = releaseHints(remaining).length > 0 ? 'might' : 'would';
   return new RefusedError(
     'migrate.blocked',
-    `etcd ${formatMinor(target)} would not start from the result: ${reasons}`,
+    `etcd ${formatMinor(target)} ${verb} not start from the result: ${reasons}`,
   );
 }
 
@@ -196,7 +211,7 @@ function explained(
   const where = { file: options.dataDir };
   if (listDivergingChanges(options.target, state, { hasFix: true }).length > 0)
     return new RefusedError(error.code, error.message, { where, hint: clusterHint(found, options) });
-  const hints: Sentence[] = [];
+  const hints = releaseHints(found);
   let left = fix ? leftBy(fix, found, state, options) : found;
   if (!fix) {
     try {

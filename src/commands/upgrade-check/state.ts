@@ -7,6 +7,7 @@ import { formatId } from '../../format/ids.ts';
 import { ALARM_NAMES, type AlarmMember } from '../../format/proto/rpcpb.ts';
 import { CONF_CHANGE_TYPE } from '../../format/proto/raftpb.ts';
 import type { ClusterEvent } from '../../datadir/cluster-log.ts';
+import { assertNotNewer } from '../../datadir/data-version.ts';
 import { currentCluster } from '../../datadir/membership.ts';
 import type { Downgrade } from '../../store/schema/state.ts';
 import { compareMinor, parseVersion, TRAITS, traitsOf, type Version } from '../../store/versions.ts';
@@ -20,12 +21,18 @@ interface Goal {
   quotaBytes: number;
 }
 
-/** Returns a finding for each problem that would persist. The caller sets the `where` field of the findings. */
+/**
+ * Returns a finding for each problem that would persist. The caller sets the `where` field of the findings. Throws
+ * `schema.unsupported` for the data of an etcd that is newer than this build.
+ */
 export function judgeState(
   input: UpgradeInput,
   alarms: readonly AlarmMember[],
   { to, quotaBytes }: Goal,
 ): Finding[] {
+  const { member, schema } = input;
+  const wal = member === undefined || member instanceof ToolError ? undefined : { cluster: member.state.log };
+  assertNotNewer(schema, wal, input.input.database);
   return [
     ...judgeOwner(input),
     ...judgeReplayedJoins(input, to),

@@ -1,6 +1,6 @@
 /**
  * Records which server flags exist in each etcd version. etcd exits on an unknown command-line flag, but silently
- * ignores an unknown key in a configuration file. Tested with etcd 3.5.35, 3.6.16 and 3.7.3.
+ * ignores an unknown key in a configuration file. Tested with etcd 3.5.37, 3.6.18 and 3.7.5.
  */
 import type { Version } from '../../store/versions.ts';
 import { OWN_FLAGS, SERVE_FLAG_NAMES, SERVE_FLAGS, type ServeFlag } from './flags.ts';

@@ -1,6 +1,6 @@
 /**
  * Checks settings against an etcd version. etcd exits at an unknown flag, ignores an unknown key or variable, and refuses
- * to start with a few values. Tested with etcd 3.5.35, 3.6.16 and 3.7.3.
+ * to start with a few values. Tested with etcd 3.5.37, 3.6.18 and 3.7.5.
  */
 import { type ErrorCode, type Finding, type Severity, UsageError } from '../../errors.ts';
 import { isSupportedVersion, type Version } from '../../store/versions.ts';

@@ -11,7 +11,7 @@ export interface ActiveAlarm {
 
 export interface ServerView {
   readonly memberId: bigint;
-  /** Emulated etcd release, such as `3.6.16`. */
+  /** Emulated etcd release, such as `3.6.18`. */
   readonly serverVersion: string;
   /** Cluster version, such as `3.6.0`. Undefined until the version has been decided. */
   readonly clusterVersion: string | undefined;

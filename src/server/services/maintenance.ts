@@ -40,7 +40,7 @@ import { snapshotHandler } from './snapshot.ts';
 
 export interface MaintenanceOptions {
   access: Access;
-  /** Emulated etcd version and the release reported to clients, such as `3.6` and `3.6.16`. */
+  /** Emulated etcd version and the release reported to clients, such as `3.6` and `3.6.18`. */
   emulated: Version;
   version: string;
   /** Maximum database size in bytes. Negative for no limit. */

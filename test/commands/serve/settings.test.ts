@@ -50,7 +50,7 @@ test('logs recognized and unrecognized variables', () => {
 });
 
 test('does not treat ETCD_VERSION as a flag', () => {
-  const collected = collect({}, { ETCD_VERSION: 'v3.6.16' });
+  const collected = collect({}, { ETCD_VERSION: 'v3.6.18' });
   assert.equal(collected.settings.isGiven('version'), false);
   assert.deepEqual(messages(collected), ['unrecognized environment variable']);
 });

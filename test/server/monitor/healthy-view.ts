@@ -8,7 +8,7 @@ type Mutable<T> = { -readonly [K in keyof T]: T[K] };
 export function healthyView(change: Partial<ServerView> = {}): Mutable<ServerView> {
   return {
     memberId: 0x8e9e05c52164694dn,
-    serverVersion: '3.6.16',
+    serverVersion: '3.6.18',
     clusterVersion: '3.6.0',
     storageVersion: '3.6.0',
     term: 2,

@@ -53,16 +53,16 @@ test('reports versions like the emulated etcd', async (t) => {
   const answer = await ask(`${url}/version`);
   assert.equal(answer.code, 200);
   assert.equal(answer.type, 'application/json');
-  assert.equal(answer.body, '{"etcdserver":"3.6.16","etcdcluster":"3.6.0","storage":"3.6.0"}');
+  assert.equal(answer.body, '{"etcdserver":"3.6.18","etcdcluster":"3.6.0","storage":"3.6.0"}');
   view.clusterVersion = undefined;
   view.storageVersion = undefined;
   assert.equal(
     (await ask(`${url}/version`)).body,
-    '{"etcdserver":"3.6.16","etcdcluster":"not_decided","storage":"unknown"}',
+    '{"etcdserver":"3.6.18","etcdcluster":"not_decided","storage":"unknown"}',
   );
-  view.serverVersion = '3.5.35';
+  view.serverVersion = '3.5.37';
   view.clusterVersion = '3.5.0';
-  assert.equal((await ask(`${url}/version`)).body, '{"etcdserver":"3.5.35","etcdcluster":"3.5.0"}');
+  assert.equal((await ask(`${url}/version`)).body, '{"etcdserver":"3.5.37","etcdcluster":"3.5.0"}');
 });
 
 test('reports health and honours excluded alarms', async (t) => {

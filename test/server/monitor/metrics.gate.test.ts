@@ -79,7 +79,7 @@ test('exports the server state with labels', async () => {
     etcd_debugging_mvcc_current_revision: 7,
     etcd_debugging_mvcc_compact_revision: 3,
     'etcd_server_id{server_id="8e9e05c52164694d"}': 1,
-    'etcd_server_version{server_version="3.6.16"}': 1,
+    'etcd_server_version{server_version="3.6.18"}': 1,
     'etcd_cluster_version{cluster_version="3.6"}': 1,
     'etcd_debugging_server_alarms{alarm_type="NOSPACE",server_id="a"}': 1,
   };

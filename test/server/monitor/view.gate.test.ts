@@ -39,7 +39,7 @@ test('reports identity, versions and sizes from the core', () => {
   assert.equal(view.memberId, MEMBER.id);
   assert.deepEqual(
     [view.serverVersion, view.clusterVersion, view.storageVersion],
-    ['3.6.16', '3.6.0', '3.6.0'],
+    ['3.6.18', '3.6.0', '3.6.0'],
   );
   assert.deepEqual(
     [view.databaseBytes, view.databaseInUseBytes],

@@ -51,7 +51,7 @@ export class Mounted {
     this.lines = lines;
     const { methods } = makeServices(served.core, {
       emulated: served.emulated,
-      version: '3.6.16',
+      version: '3.6.18',
       quotaBytes: 2 ** 31,
       txnOperationsMax: 128,
       requestSizeMax: 1.5 * 2 ** 20,

@@ -17,7 +17,7 @@ const { nospace, corrupt, none } = ALARM_TYPE;
 
 function bench(coreOptions: MemoryCoreOptions = {}, options: Partial<MaintenanceOptions> = {}) {
   const core = new MemoryCore(coreOptions);
-  const defaults = { access: OPEN_ACCESS, emulated: '3.6', version: '3.6.16', quotaBytes: 2 ** 31 } as const;
+  const defaults = { access: OPEN_ACCESS, emulated: '3.6', version: '3.6.18', quotaBytes: 2 ** 31 } as const;
   const methods = maintenanceService(core, { ...defaults, ...options });
   const alarm = async (action: number, type: number, memberId = MEMBER.id) => {
     const request = { action, alarm: type, memberId };
@@ -71,7 +71,7 @@ test('returns all status fields for 3.6', async () => {
   const { core, status } = bench();
   assert.deepEqual(await status(), {
     header: core.header(),
-    version: '3.6.16',
+    version: '3.6.18',
     dbSize: 20_480,
     leader: MEMBER.id,
     raftIndex: 10,
