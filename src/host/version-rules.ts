@@ -3,7 +3,13 @@
  * which etcd supports only for adjacent minor versions. The rules were tested on clusters of three members.
  */
 import { joinWithAnd } from '../base/text/humanize.ts';
-import { isProvisional, knownVersion, parseVersion, type Version } from '../store/versions.ts';
+import {
+  isEarlierPatch,
+  isProvisional,
+  knownVersion,
+  parseVersion,
+  type Version,
+} from '../store/versions.ts';
 
 interface UpgradeRules {
   /** Minimum patch release that etcd's upgrade guide requires on every member before the upgrade. */
@@ -24,8 +30,7 @@ export const UPGRADE_RULES: Record<Version, UpgradeRules> = {
     patchBefore: '3.6.11',
     clashes: {
       '3.4': publishClash('3.7'),
-      '3.5':
-        'a 3.7 member before 3.7.4 crashes when a 3.5 member restarts, because it cannot read v2 requests',
+      '3.5': 'a 3.7 member ignores what a 3.5 member publishes, and before 3.7.4 crashes on it',
     },
   },
 };
@@ -46,9 +51,6 @@ export interface Misfit {
 }
 
 export const minorOf = (release: string): number => parseVersion(release)?.minor ?? NaN;
-
-/** Returns NaN for a minor version, so that no comparison holds. */
-export const patchOf = (release: string): number => Number.parseInt(release.split('.')[2] ?? '');
 
 /** Returns the minor version of the cluster, unless its members have not agreed on one. */
 export function agreedMinorOf({ clusterVersion = '' }: ClusterVersions): number | undefined {
@@ -74,7 +76,7 @@ export function findMisfit(release: string, cluster: ClusterVersions): Misfit | 
     return { kind: 'skips', message, next: `3.${oldest + 1}` };
   }
   const unpatched = behind.filter(
-    (one) => minor > oldest && patchOf(one.release) < patchOf(patchBefore ?? ''),
+    (one) => minor > oldest && patchBefore && isEarlierPatch(one.release, patchBefore),
   );
   if (unpatched.length === 0) return undefined;
   const message = `${describeRunning(unpatched)}, but a rolling upgrade to ${known} requires ${patchBefore} or later`;

@@ -104,7 +104,8 @@ export function planSteps(rollout: Rollout): Step[] {
   const { survey, target, own } = rollout;
   const version = releaseText(target);
   const again = rollout.ask(version);
-  if (isComplete(rollout)) return [step(`all members run etcd ${version}: the upgrade is complete`)];
+  const wanted = target.release === undefined ? version : `${version} or later`;
+  if (isComplete(rollout)) return [step(`all members run etcd ${wanted}: the upgrade is complete`)];
   const isOwn = ({ id }: SurveyedMember): boolean => id === own?.id;
   const isDown = (member: SurveyedMember): boolean =>
     !serves(member) && !isHidden(member) && !(member.isLearner && member.status?.role === 'follower');
@@ -128,7 +129,7 @@ export function planSteps(rollout: Rollout): Step[] {
   const backup = sh`etcdkit backup ${argument(own!.backupDir)}${rollout.accessFlags}`;
   return [
     ...(isFirst ? [step('save a backup', backup)] : []),
-    own!.install(version),
+    own!.install(wanted),
     step('check again', again),
   ];
 }

@@ -1,7 +1,7 @@
 /** The version that `upgrade check` is asked about. */
 import { UsageError } from '../../errors.ts';
-import { minorOf, patchOf } from '../../host/version-rules.ts';
-import { SUPPORTED_VERSIONS, type Version } from '../../store/versions.ts';
+import { minorOf } from '../../host/version-rules.ts';
+import { isEarlierPatch, SUPPORTED_VERSIONS, type Version } from '../../store/versions.ts';
 import { flagText } from '../../ui/flags.ts';
 
 export interface UpgradeTarget {
@@ -24,4 +24,4 @@ export function parseUpgradeTarget(text: string): UpgradeTarget {
 
 /** Returns whether a release is the target, or a later patch release of it. */
 export const hasReached = (release: string | null | undefined, target: UpgradeTarget): boolean =>
-  minorOf(release ?? '') === minorOf(target.to) && !(patchOf(release!) < patchOf(target.release ?? ''));
+  minorOf(release ?? '') === minorOf(target.to) && !isEarlierPatch(release!, target.release ?? target.to);

@@ -17,12 +17,12 @@ import type { Context } from '../../../context.ts';
 import { memberDatabasePath } from '../../../datadir/paths.ts';
 import { scanLastPosition } from '../../../replay/last-position.ts';
 import { EMPTY_STORE_REVISION } from '../../../store/mvcc/newest-revision.ts';
-import { formatMinor, knownVersion, TRAITS } from '../../../store/versions.ts';
+import { formatMinor, isEarlierPatch, knownVersion, TRAITS } from '../../../store/versions.ts';
 import { dataDirOf, hostWalDirOf, settingPath } from '../../host.ts';
 import { findUnmounted } from '../../mounts.ts';
 import { settingText } from '../../settings/launch.ts';
 import type { DoctorFacts, LocalFault, StoreFacts } from '../facts.ts';
-import { isNewer } from '../../../datadir/upgrade.ts';
+import { isNewer, V2_CHECK_SKIP } from '../../../datadir/upgrade.ts';
 import { isUnusedRestore, type NearbyMember } from './nearby.ts';
 import type { Observation } from './observation.ts';
 import { toListedMember } from './peers.ts';
@@ -105,7 +105,7 @@ export async function addVerification(
   const report = await verify(dataDirOf(host), { walDir, signal, progress: progress?.('verifying') });
   const { store } = facts;
   store.damage = damageIn(report, seen) ?? findLostEntries(report, seen);
-  const obstacle = report.starts.find((one) => version && one.version === formatMinor(version))?.obstacle;
+  const obstacle = findStartObstacle(report, seen);
   if (obstacle !== undefined && !store.damage && !isRunning && store.wal !== 'absent') {
     const oldest = report.starts.find((one) => one.obstacle === undefined)?.version;
     if (oldest && isNewer(oldest, version!)) store.neededVersion = oldest;
@@ -119,6 +119,16 @@ export async function addVerification(
     report.facts.logCommit ?? (await verifyWal(hostWalDirOf(host), { signal })).facts.logCommit;
   store.index = Math.max(store.index, committed ?? 0);
   if (store.damage) store.revision = Math.max(store.revision, await scanRevision(seen, signal));
+}
+
+/** Returns why the installed etcd cannot start. Some obstacles depend on its patch release, or on a setting. */
+function findStartObstacle({ starts }: VerifyReport, { host, version }: Observation): string | undefined {
+  const { obstacle, needs } = starts.find((one) => version && one.version === formatMinor(version)) ?? {};
+  if (!needs) return obstacle;
+  const isTooEarly = version?.release !== undefined && isEarlierPatch(version.release, needs.release);
+  const lacksSetting =
+    needs.setting !== undefined && settingText(host.settings, 'v2-deprecation') !== V2_CHECK_SKIP.value;
+  return isTooEarly || lacksSetting ? needs.obstacle : undefined;
 }
 
 function damageIn(report: VerifyReport, { host, data, version }: Observation): StoreFacts['damage'] {
