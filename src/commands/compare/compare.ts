@@ -57,9 +57,12 @@ export async function compareMembers(paths: readonly string[], context: Context)
   const { conflicts, continued, unlinked } = await findRelations(members, inputs, open);
   const agreement = await findAgreement(members, conflicts, open, context);
   const differ = (pair: Conflict['members']): boolean => haveOtherData(pair, conflicts, agreement);
-  const isForked =
-    conflicts.some(({ kind }) => kind === 'entries' || kind === 'keys') || unlinked.some(differ);
-  const ranking = rankMembers(members, agreement, { isForked });
+  const forks = [
+    ...conflicts.filter(({ kind }) => kind === 'entries' || kind === 'keys').map((one) => one.members),
+    ...unlinked.filter(differ),
+  ];
+  const isForked = forks.length > 0;
+  const ranking = rankMembers(members, agreement, isForked ? [...forks, ...unlinked] : []);
   // The position in raft does not show which of two versions of the data is right.
   const unsuspected = ranking.flatMap(({ member, isSuspect }) => (isSuspect ? [] : member));
   const best = ranking.flatMap(({ member, rank }) => (rank === 1 ? member : []));

@@ -1,7 +1,7 @@
 /**
  * Ranks members to choose the one to keep. Undamaged members that agree with the majority come first. Ties are broken
- * as in a raft election: by the term of the last entry, then by its index. Among members of different raft
- * logs, neither a majority nor a term is evidence, so the revision comes before both. This module does no I/O.
+ * as in a raft election: by the term of the last entry, then by its index. Between two histories, neither a
+ * majority, a term nor a revision is evidence, so only damage puts one below the other. This module does no I/O.
  */
 import type { Agreement } from './agreement.ts';
 import type { ComparedMember, WalPosition } from './member.ts';
@@ -20,22 +20,30 @@ export interface RankedMember {
 }
 
 interface Judged extends Omit<RankedMember, 'rank'> {
+  /** The merits that count between histories too. */
+  health: readonly number[];
   /** Sort key, compared lexicographically. Higher is better. */
   merits: readonly number[];
 }
 
-/** Returns the members from best to worst. */
+/** Returns the members from best to worst. `forks` are the pairs that may have different histories. */
 export function rankMembers(
   members: readonly ComparedMember[],
   agreement: Agreement | undefined,
-  { isForked = false } = {},
+  forks: ReadonlyArray<readonly ComparedMember[]> = [],
 ): RankedMember[] {
+  const isForked = forks.length > 0;
   const judged = members.map((member) => judge(member, members, agreement, isForked));
   judged.sort((a, b) => compareMerits(b.merits, a.merits));
-  return judged.map(({ merits, ...rest }) => {
-    const rank = judged.findIndex((other) => compareMerits(other.merits, merits) === 0) + 1;
-    return { rank, ...rest };
+  const outranks = (a: Judged, b: Judged): boolean =>
+    forks.some((pair) => pair.includes(a.member) && pair.includes(b.member))
+      ? compareMerits(a.health, b.health) > 0
+      : compareMerits(a.merits, b.merits) > 0;
+  const ranked = judged.map((own) => {
+    const { member, reasons, isSuspect } = own;
+    return { rank: judged.filter((other) => outranks(other, own)).length + 1, member, reasons, isSuspect };
   });
+  return ranked.sort((a, b) => a.rank - b.rank);
 }
 
 function compareMerits(a: readonly number[], b: readonly number[]): number {
@@ -59,13 +67,14 @@ function judge(
   if (isForked) reasons.push(`it has revision ${revision}`);
   if (vote) reasons.push(vote.reason);
   if (place.index > 0 && !isForked) reasons.push(describePlace(member, members));
+  const health = [damageCount > 0 ? 0 : 1, isAccused ? 0 : 1];
   return {
     member,
     reasons,
+    health,
     isSuspect: damageCount > 0 || isAccused || vote?.isLost === true,
     merits: [
-      damageCount > 0 ? 0 : 1,
-      isAccused ? 0 : 1,
+      ...health,
       isForked ? revision : 0,
       vote?.isLost ? 0 : 1,
       place.term,

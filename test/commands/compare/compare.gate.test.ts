@@ -140,11 +140,20 @@ describe('members with equal hashes at their common revision', () => {
     const paths = [await memberWith(t, 1, 1), await memberWith(t, 1), await memberWith(t, 1)];
     const report = await compare(paths);
     assert.equal(report.agreement?.groups.length, 2);
-    assert.deepEqual(order(report).at(-1), [3, paths[0]]);
+    assert.deepEqual([report.isForked, report.ranking.map(({ rank }) => rank)], [true, [1, 1, 1]]);
     assert.match(
       unwrapped(plainText(compareText(toCompareResult(report)))),
       /differ +\S+ has revision 2 at entry 4, but \S+ has revision 3 at entry 4/,
     );
+  });
+
+  test('are ranked by their revisions only within one history', async (t) => {
+    const paths = [await memberWith(t, 3), await memberWith(t, 2), await memberWith(t, 1, 1)];
+    assert.deepEqual(order(await compare(paths)), [
+      [1, paths[0]],
+      [1, paths[2]],
+      [2, paths[1]],
+    ]);
   });
 
   test('differ, without a promise about writes, if their WALs hold different entries', async (t) => {
