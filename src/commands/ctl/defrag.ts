@@ -1,6 +1,7 @@
 /** The `defrag` command of `ctl`. */
 import { formatDuration } from '../../base/text/duration.ts';
 import { humanizeBytes } from '../../base/text/humanize.ts';
+import { adviseOnAccess } from '../../client/with-client.ts';
 import type { ClusterDefragOptions, MemberDefrag, MemberSize } from '../../client/defrag-members.ts';
 import { contradiction, type Flags, flagText } from '../../ui/flags.ts';
 import { writeError, writeOut } from '../../ui/output.ts';
@@ -98,6 +99,7 @@ async function defrag(call: DefragCall, log: DefragLog): Promise<number> {
   return printOutcomes(
     isCluster ? defragMembers(client, clusterOptions(call, log)) : defragEndpoints(client),
     log,
+    call,
   );
 }
 
@@ -130,6 +132,7 @@ async function defragIfWorthwhile(call: DefragCall, log: DefragLog): Promise<num
     return printOutcomes(
       defragMembers(client, { ...clusterOptions(call, log), members, isStrict: true }),
       log,
+      call,
     );
   else {
     await assertHealthy(client);
@@ -179,7 +182,11 @@ function sizeLine(size: MemberSize, minimum: Minimum): string {
 }
 
 /** Prints each outcome as it arrives. Returns the exit code. */
-async function printOutcomes(outcomes: AsyncIterable<MemberDefrag>, log: DefragLog): Promise<number> {
+async function printOutcomes(
+  outcomes: AsyncIterable<MemberDefrag>,
+  log: DefragLog,
+  { program }: DefragCall,
+): Promise<number> {
   for await (const outcome of outcomes) {
     const { endpoint, tookMs, error } = outcome;
     const member = `etcd member[${endpoint}]. took ${formatDuration(tookMs)}`;
@@ -187,7 +194,10 @@ async function printOutcomes(outcomes: AsyncIterable<MemberDefrag>, log: DefragL
     else writeError(`Failed to defragment ${member}. (${ctlErrorText(error)})\n`);
     log.outcomes.push(outcome);
   }
-  return log.outcomes.some(({ error }) => error) ? CTL_EXIT.failed : CTL_EXIT.good;
+  const errors = log.outcomes.flatMap(({ error }) => error ?? []);
+  const hint = program === 'etcdctl' ? undefined : errors.map(adviseOnAccess).find(Boolean);
+  if (hint) writeError(`  hint: ${hint}\n`);
+  return errors.length > 0 ? CTL_EXIT.failed : CTL_EXIT.good;
 }
 
 export function defragGauges(hasPassed: boolean, outcomes: readonly MemberDefrag[]): Gauge[] {

@@ -1,5 +1,6 @@
 /** Runs `ctl` once: reads the command line and the variables, runs the command, and returns etcdctl's exit code. */
 import type { Client } from '../../client/client.ts';
+import { adviseOnAccess } from '../../client/with-client.ts';
 import { ToolError, UsageError } from '../../errors.ts';
 import type { Message } from '../../format/proto/field.ts';
 import { API } from '../../rpc/api.ts';
@@ -82,7 +83,10 @@ export async function runCtl(invocation: CtlInvocation, program: string): Promis
     );
   } catch (error) {
     writeError(
-      describeError(reworded(error), createStyle(undefined), { isVerbose: isDebug, isWrapped: false }),
+      describeError(reworded(error, program), createStyle(undefined), {
+        isVerbose: isDebug,
+        isWrapped: false,
+      }),
     );
     if (error instanceof UsageError && !error.hint)
       writeError(`  hint: run ${program} ${flagText('help')}\n`);
@@ -170,14 +174,15 @@ function checkSize(size: number, limit: number): void {
     );
 }
 
-/** Returns the error with etcdctl's message. The reason for a missed deadline becomes its hint. */
-function reworded(error: unknown): unknown {
+/** Returns the error with etcdctl's message. The reason for a missed deadline becomes its hint, and so does a missing login. */
+function reworded(error: unknown, program: string): unknown {
   if (!(error instanceof ToolError)) return error;
   const { code, cause, upstream } = error;
   const call = error instanceof RpcError ? error : cause;
   const reason = call instanceof RpcError && call.status === STATUS.deadlineExceeded ? call.cause : undefined;
   const lastFailure = reason instanceof Error ? `the last attempt failed: ${reason.message}` : undefined;
-  const hint = error.hint ? hintSteps(error) : lastFailure;
+  const access = program !== 'etcdctl' && call instanceof RpcError ? adviseOnAccess(call) : undefined;
+  const hint = error.hint ? hintSteps(error) : (lastFailure ?? access);
   return new ToolError(code, upstream ?? ctlErrorText(error), { cause, hint });
 }
 

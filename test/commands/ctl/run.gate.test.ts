@@ -40,6 +40,18 @@ describe('ctl', () => {
       assert.deepEqual(await run(line), { exitCode: 0, stdout: 'ctl\nct\n', stderr: '' });
   });
 
+  test('names a missing login, except as etcdctl', async (t) => {
+    const secured = await serveAt(join(folder, 'secured'), { emulate: '3.7' });
+    t.after(() => secured.server.stop(1000));
+    const environment = { ETCDCTL_ENDPOINTS: secured.endpoint };
+    for (const line of ['user add root:secret', 'auth enable']) await run(`ctl ${line}`, { environment });
+    for (const line of ['put k v', 'defrag']) {
+      assert.match((await run(`ctl ${line}`, { environment })).stderr, /hint: .*ETCDCTL_USER=root/);
+      const { stderr } = await run(line, { environment, programPath: '/usr/bin/etcdctl' });
+      assert.match(stderr, /user name is empty\)?\n$/);
+    }
+  });
+
   test('get --stream prints the same as get', async () => {
     const puts = Array.from({ length: 100 }, (_, at) => `put s/${at} ${at}\n`);
     await run('ctl txn', { input: `\n${puts.join('')}\n\n` });
