@@ -161,3 +161,10 @@ export function verifyCommand(path: string, walDir: string | undefined): ShellTe
 export function recoverCommand(path: string, walDir: string | undefined): ShellText {
   return sh`etcdkit recover ${argument(path)}${walDir === undefined ? '' : sh` --wal-dir ${argument(walDir)}`}`;
 }
+
+/** The step before a command that changes a cluster with users. */
+export const LOGIN_ADVICE = 'export ETCDCTL_USER=root and ETCDCTL_PASSWORD';
+
+/** Returns the words before such a command. */
+export const withLogin = (text: string, hasUsers: boolean): string =>
+  hasUsers ? `${text} (the cluster has users, so first ${LOGIN_ADVICE})` : text;

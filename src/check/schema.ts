@@ -250,7 +250,9 @@ export function alarmNote({ memberId, alarm }: AlarmMember): Finding {
     severity: 'note',
     where: { bucket: 'alarm' },
     message: `alarm ${alarmName(alarm)} of member ${hex(memberId)} is active, and survives a restore`,
-    ...hinted(step('fix the cause, then run', sh`etcdctl alarm disarm`)),
+    ...hinted(
+      step('on the host of a running member, this prints the commands that clear it', sh`etcdkit doctor`),
+    ),
   };
 }
 

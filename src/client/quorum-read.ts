@@ -8,13 +8,21 @@ import { PROBE_READ } from './pool.ts';
 /** The statuses for a missing user or permission. etcd checks those only after the quorum has confirmed the read. */
 const AFTER_READ: readonly number[] = [STATUS.invalidArgument, STATUS.permissionDenied];
 
-/** Returns the error of the read, or undefined. Throws `ConnectionError`. */
-export async function tryQuorumRead(channel: Channel, timeoutMs: number): Promise<RpcError | undefined> {
+export interface QuorumRead {
+  /** The error of a read that the quorum has not confirmed. */
+  failure: RpcError | undefined;
+  /** Whether the cluster has users, and gives this client no access. */
+  needsLogin: boolean;
+}
+
+/** Throws `ConnectionError`. */
+export async function tryQuorumRead(channel: Channel, timeoutMs: number): Promise<QuorumRead> {
   try {
     await callOnce(channel, 'Range', PROBE_READ, timeoutMs);
-    return undefined;
+    return { failure: undefined, needsLogin: false };
   } catch (error) {
     if (!(error instanceof RpcError) || error instanceof ConnectionError) throw error;
-    return AFTER_READ.includes(error.status) ? undefined : error;
+    const needsLogin = AFTER_READ.includes(error.status);
+    return { failure: needsLogin ? undefined : error, needsLogin };
   }
 }

@@ -3,35 +3,51 @@ import assert from 'node:assert/strict';
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { skipReason } from '../oracle/cache.ts';
+import { skipReason, type Version } from '../oracle/cache.ts';
 import { assertNoAlarm, examine, ownWarnings, record, runSteps } from '../oracle/doctor-runs.ts';
-import { databaseOf, HOST_FAULTS, overwrite } from '../oracle/host-faults.ts';
+import { type CausedFault, databaseOf, HOST_FAULTS, overwrite } from '../oracle/host-faults.ts';
 import { Site } from '../oracle/host-site.ts';
 import { runTool, succeeded } from '../oracle/tools.ts';
 import { fullOnly } from '../support/tier.ts';
 
+/** The commands that repair a cluster also run on one with users. */
+function listVariants({
+  versions = [],
+  isRepaired,
+}: CausedFault): Array<{ version: Version; hasUsers: boolean }> {
+  const all = ['3.6' as const, ...versions];
+  return (isRepaired ? [false, true] : [false]).flatMap((hasUsers) =>
+    all.map((version) => ({ version, hasUsers })),
+  );
+}
+
 for (const fault of HOST_FAULTS)
-  for (const version of ['3.6' as const, ...(fault.versions ?? [])]) {
-    const isInGate = fault.isInGate && version === '3.6';
+  for (const { version, hasUsers } of listVariants(fault)) {
+    const isInGate = fault.isInGate && version === '3.6' && hasUsers === (fault.hasUsersInGate ?? false);
     const skip = (!isInGate && fullOnly) || fault.skip || skipReason(version);
-    test(`names ${fault.title} as ${fault.id}, with etcd ${version}`, { skip }, async (t) => {
-      const site = await Site.start(t, fault.layout ?? 'kubeadm', version, fault.flags);
-      const [a] = site.nodes;
-      await fault.cause(a, site);
-      const report = await examine(a, fault.doctorFlags);
-      if (version === '3.6') record(fault.title, report, a);
-      assert.equal(report.cause?.id, fault.id, report.json);
-      a.deleteLog();
-      const withoutLog = await examine(a, fault.doctorFlags);
-      assert.equal(withoutLog.cause?.id, fault.isOnlyInLog ? undefined : fault.id, withoutLog.json);
-      if (!fault.isRepaired) return;
-      await runSteps(a, report);
-      // The alarm CORRUPT outlasts the member that has caused it.
-      const next = await examine(a);
-      if (next.cause?.id === 'corrupt-alarm') await runSteps(a, next);
-      await site.assertHealthy();
-      await assertNoAlarm(a, [], '--compare');
-    });
+    test(
+      `names ${fault.title} as ${fault.id}, with etcd ${version}${hasUsers ? ' and users' : ''}`,
+      { skip },
+      async (t) => {
+        const site = await Site.start(t, fault.layout ?? 'kubeadm', version, fault.flags);
+        const [a] = site.nodes;
+        if (hasUsers) await site.enableUsers();
+        await fault.cause(a, site);
+        const report = await examine(a, fault.doctorFlags);
+        if (version === '3.6' && !hasUsers) record(fault.title, report, a);
+        assert.equal(report.cause?.id, fault.id, report.json);
+        a.deleteLog();
+        const withoutLog = await examine(a, fault.doctorFlags);
+        assert.equal(withoutLog.cause?.id, fault.isOnlyInLog ? undefined : fault.id, withoutLog.json);
+        if (!fault.isRepaired) return;
+        await runSteps(a, report);
+        // The alarm CORRUPT outlasts the member that has caused it.
+        const next = await examine(a);
+        if (next.cause?.id === 'corrupt-alarm') await runSteps(a, next);
+        await site.assertHealthy();
+        await assertNoAlarm(a, [], '--compare');
+      },
+    );
   }
 
 const skip = fullOnly || skipReason('3.6');
@@ -52,8 +68,7 @@ for (const layout of ['kubeadm', 'systemd'] as const)
     await a.untilServing();
     for (const name of ['server', 'peer']) await a.issue(name);
     await b.changeMembers('add', 'd', '--learner', '--peer-urls=https://127.0.0.1:1');
-    await succeeded(b.etcdctl('user', 'add', 'root:secret'));
-    await succeeded(b.etcdctl('auth', 'enable'));
+    await site.enableUsers();
     for (const node of site.nodes) await assertNoAlarm(node, [], '--compare');
     await c.stop();
     await assertNoAlarm(a, ['peer-down']);
@@ -117,6 +132,23 @@ test(
     await assertNoAlarm(a);
   },
 );
+
+test('registers the URL of a peer that has moved to TLS', { skip }, async (t) => {
+  const site = await Site.start(t, 'systemd', '3.6');
+  const [a, b] = site.nodes;
+  const plainUrl = a.peerUrl.replace('https:', 'http:');
+  await b.changeMembers('update', await a.memberId(), `--peer-urls=${plainUrl}`);
+  await site.enableUsers();
+  const report = await examine(a);
+  record('peer that has moved to TLS', report, a);
+  assert.deepEqual(report.cause?.proof, [
+    `the cluster has ${plainUrl} for this member`,
+    `its settings have ${a.peerUrl}`,
+  ]);
+  await runSteps(a, report);
+  await site.assertHealthy();
+  await assertNoAlarm(a);
+});
 
 test('warns of a clock that differs', { skip }, async (t) => {
   const site = await Site.start(t, 'systemd', '3.6');

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { diagnose } from '../../src/host/doctor/diagnosis.ts';
 import { parseFacts } from '../../src/host/doctor/saved-facts.ts';
 import type { DoctorResult } from '../../src/index.ts';
-import type { Node } from './host-site.ts';
+import { type Node, ROOT_LOGIN } from './host-site.ts';
 
 const EXIT_CODES = { healthy: 0, undecided: 1, 'cause-found': 3 };
 /** The default timeout is too short for a busy machine. */
@@ -50,14 +50,20 @@ export const runReplace = (
 ): ReturnType<Node['shell']> =>
   node.shell(`etcdkit member replace --root ${node.root} ${TIMEOUT} ${flags}`, variables);
 
-/** Runs the commands of the steps, apart from a further `doctor`. They get the answer yes, and more time. */
+/**
+ * Runs the commands of the steps, apart from a further `doctor`. They get the answer yes, and more time. They get the login
+ * only after a step has asked for it.
+ */
 export async function runSteps(node: Node, { steps, json }: Report): Promise<void> {
-  const scripts = steps
-    .map(({ commands }) => commands.join(' && '))
-    .filter((line) => !/^(?:$|etcdkit doctor)/.test(line));
-  assert.ok(scripts.length > 0, json);
-  for (const script of scripts) {
-    const { code, output } = await node.shell(script.replace('member replace', `$& --yes ${TIMEOUT}`));
+  let login = {};
+  let scriptCount = 0;
+  for (const { text, commands } of steps) {
+    if (text.includes('export ETCDCTL_USER')) login = ROOT_LOGIN;
+    const script = commands.join(' && ');
+    if (/^(?:$|etcdkit doctor)/.test(script)) continue;
+    const { code, output } = await node.shell(script.replace('member replace', `$& --yes ${TIMEOUT}`), login);
     assert.equal(code, 0, `${script}\n${output}`);
+    scriptCount++;
   }
+  assert.ok(scriptCount > 0, json);
 }

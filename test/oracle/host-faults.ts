@@ -38,6 +38,8 @@ export interface CausedFault {
   /** Flags of all members from their first start. */
   flags?: Record<string, string>;
   isInGate?: boolean;
+  /** Whether the gate runs it on a cluster with users, instead of one without. */
+  hasUsersInGate?: boolean;
   isOnlyInLog?: boolean;
   skip?: string | false;
 }
@@ -196,10 +198,12 @@ export const HOST_FAULTS: readonly CausedFault[] = [
     versions: ['3.5', '3.7'],
     isRepaired: true,
     isInGate: true,
+    hasUsersInGate: true,
   },
   {
     id: 'data-wiped',
     title: 'a wiped member with the state new',
+    hasUsersInGate: true,
     cause: restartWith(
       (a, site) => (wipe(a), a.configure({ 'initial-cluster': site.initialCluster })),
       /already been bootstrapped/,

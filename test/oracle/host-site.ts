@@ -42,6 +42,7 @@ const ENVIRONMENT = '/etc/default/etcd';
 const JOURNAL = '/var/log/journal.txt';
 const POD_LOGS = '/var/log/pods/kube-system_etcd-node_1/etcd';
 export const PKI = '/etc/kubernetes/pki/etcd';
+export const ROOT_LOGIN = { ETCDCTL_USER: 'root', ETCDCTL_PASSWORD: 'secret' };
 /** The volume of the pod. etcd sees it as /var/lib/etcd. */
 const POD_DATA = '/mnt/etcd';
 
@@ -392,6 +393,13 @@ export class Site {
         ...flags,
       });
     }
+  }
+
+  /** Enables authentication. `etcdctl` still works, because its certificate is for root. No certificate of a host is. */
+  async enableUsers(): Promise<void> {
+    const [, b] = this.nodes;
+    await succeeded(b.etcdctl('user', 'add', `root:${ROOT_LOGIN.ETCDCTL_PASSWORD}`));
+    await succeeded(b.etcdctl('auth', 'enable'));
   }
 
   get initialCluster(): string {

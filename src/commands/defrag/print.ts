@@ -26,6 +26,6 @@ function forecastLines({ sizeBytes, diskFreeBytes, historyBytes }: DefragResult)
     `${humanizeBytes(sizeBytes)} needed, of ${humanizeBytes(diskFreeBytes)} free`,
   );
   if (!historyBytes) return space;
-  const saving = `a compaction would free about ${humanizeBytes(historyBytes)} more`;
-  return space + labeledLine('history', step(saving, sh`etcdctl compaction REVISION`));
+  const saving = `a compaction would free about ${humanizeBytes(historyBytes)} more; while etcd runs`;
+  return space + labeledLine('history', step(saving, sh`etcdkit ctl --host compaction REVISION`));
 }

@@ -176,6 +176,7 @@ async function describeService(host: Host, { isSelected }: { isSelected: boolean
     isControlPlane: kind === 'kubeadm',
     name: settingText(settings, 'name'),
     peerUrls: listPeerUrls(host),
+    quotaBytes: Number(settings.values.get('quota-backend-bytes')?.text) || undefined,
     dataDir,
     owner: ownerOf(host),
     walDir: settingPath(host, 'wal-dir'),

@@ -1,7 +1,7 @@
 /** The steps that an operator takes after a restore. They name a service of this host only if it runs one of the members. */
 import { isIP } from 'node:net';
 import { basename, join, resolve } from 'node:path';
-import { joinWithAnd } from '../../base/text/humanize.ts';
+import { humanizeBytes, joinWithAnd } from '../../base/text/humanize.ts';
 import { argument, copyOverSsh, option, overSsh, sh, type ShellText } from '../../base/text/shell.ts';
 import { mayHaveName } from '../../datadir/membership.ts';
 import { formatId } from '../../format/ids.ts';
@@ -59,12 +59,17 @@ const GIB = 1024 ** 3;
 /** Share of the default quota above which a database has too little room to grow. */
 const QUOTA_SHARE_MAX = 0.8;
 
-/** Returns the flags without which etcd does not start from the data, or rejects writes. */
-export function neededFlags(data: Data): Array<{ flag: string; value: string; reason: string }> {
+/** Returns the flags without which etcd does not start from the data, or rejects writes. `quotaBytes` is already set. */
+export function neededFlags(
+  data: Data,
+  quotaBytes = 0,
+): Array<{ flag: string; value: string; reason: string }> {
   const { members, databaseBytes, targetVersion } = data;
   const flags = [];
-  if (databaseBytes > QUOTA_SHARE_MAX * DEFAULT_QUOTA) {
-    const reason = `the database is ${databaseBytes > DEFAULT_QUOTA ? 'above' : 'near'} the default of 2 GiB`;
+  const quota = quotaBytes || DEFAULT_QUOTA;
+  if (quota > 0 && databaseBytes > QUOTA_SHARE_MAX * quota) {
+    const limit = quotaBytes ? `this host's quota of ${humanizeBytes(quota)}` : 'the default of 2 GiB';
+    const reason = `the database is ${databaseBytes > quota ? 'above' : 'near'} ${limit}`;
     flags.push({
       flag: 'quota-backend-bytes',
       value: String(Math.ceil((2 * databaseBytes) / GIB) * GIB),
@@ -98,6 +103,14 @@ export function findServices(
       : member.name === name;
   });
 }
+
+/** Returns the first service of this host that runs one of the members. */
+export const findOwnService = (restored: Pick<Restored, 'services' | 'members'>): HostService | undefined =>
+  restored.members.flatMap((member) => findServices(member, restored))[0];
+
+/** Returns the start of a `ctl` command for the host of a restored member. */
+export const ctlCommand = (restored: Pick<Restored, 'services' | 'members'>): ShellText =>
+  sh`etcdkit ${[sh`ctl --host`, findOwnService(restored)?.flags ?? []]}`;
 
 /** Returns whether an etcd exits at a restore for a later version. One without storage versions does not notice. */
 const isTooOld = (version: Version, restoredFor: Version): boolean =>

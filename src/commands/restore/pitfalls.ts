@@ -1,5 +1,6 @@
 /** Notes and warnings about a successful restore whose result can fail later. */
 import { argument, sh } from '../../base/text/shell.ts';
+import { withLogin } from '../../check/advice.ts';
 import { formatId } from '../../format/ids.ts';
 import type { Member } from '../../format/proto/member-json.ts';
 import { DEFAULT_PEER_URLS } from '../../datadir/cluster-plan.ts';
@@ -8,6 +9,8 @@ import type { SchemaState } from '../../store/schema/state.ts';
 import { parseVersion, type Version } from '../../store/versions.ts';
 import { step, type Step } from '../../base/text/step.ts';
 import { type Bump, BUMP_MARGIN } from './bump.ts';
+import { ctlCommand, type PlannedMember } from './next-steps.ts';
+import type { HostService } from './request.ts';
 
 /** The defaults that a restore applied, or could not apply. */
 export interface Choices {
@@ -80,7 +83,8 @@ export function choiceWarnings(choices: Choices): string[] {
 }
 
 interface Restored {
-  members: ReadonlyArray<Pick<Member, 'id' | 'peerUrls'>>;
+  members: readonly PlannedMember[];
+  services?: readonly HostService[] | undefined;
   targetVersion: Version;
 }
 
@@ -88,14 +92,32 @@ interface Restored {
  * Returns a note if the only member has the default peer URL. etcd keeps using the stored URL even if it is started
  * with a different one.
  */
-export function peerUrlNotes({ members: [member, ...others] }: Restored): Step[] {
+export function peerUrlNotes(restored: Restored, old: SchemaState): Step[] {
+  const [member, ...others] = restored.members;
   if (others.length > 0 || member?.peerUrls.join() !== DEFAULT_PEER_URLS) return [];
   return [
     step(
-      `other hosts cannot reach the default peer URL ${DEFAULT_PEER_URLS}; before adding a member, run on its host`,
-      sh`etcdkit ctl --host member update ${argument(formatId(member.id))} --peer-urls=URL`,
+      withLogin(
+        `other hosts cannot reach the default peer URL ${DEFAULT_PEER_URLS}; before adding a member, run on its host`,
+        old.isAuthEnabled,
+      ),
+      sh`${ctlCommand(restored)} member update ${argument(formatId(member.id))} --peer-urls=URL`,
     ),
   ];
+}
+
+/** Returns a warning for each etcd of this host that has the name of a member, and none of its peer URLs. */
+export function otherUrlWarnings({ members, services = [] }: Restored): string[] {
+  return members.flatMap((member) => {
+    const namesakes = services.filter(({ name, peerUrls }) => name === member.name && peerUrls);
+    const urls = namesakes.flatMap(({ peerUrls }) => peerUrls!);
+    if (urls.length === 0 || urls.some((url) => member.peerUrls.includes(url))) return [];
+    const effect = members.length > 1 ? 'its peers would not reach it' : 'no later member would reach it';
+    return [
+      `${member.name} is restored with the peer URL ${member.peerUrls.join()}, but this host's settings have ${urls.join()}, so ${effect}`,
+      "if it is to run with those settings, restore again with each member's current URL in --initial-cluster",
+    ];
+  });
 }
 
 /** Returns the conditions under which etcd fails on the restored directories. `old` is the state in the backup. */
@@ -107,7 +129,7 @@ export function startWarnings({ members, targetVersion }: Restored, old: SchemaS
   if (members.length > 1 && old.members.length > 1 && isIdReused) {
     warnings.push(
       'the new cluster reuses member ids of the old one: stop and restore all members, or etcd panics (tocommit is out of range)',
-      'to replace one member of a running cluster instead, run etcdkit ctl member remove and member add, then start it on an empty data directory with --initial-cluster-state existing',
+      'to replace one member of a running cluster instead, run etcdkit member replace on its host, or follow "etcdkit runbook corrupt-member"',
     );
   }
   const obstacle = nonUtf8Name(old, parseVersion(targetVersion));

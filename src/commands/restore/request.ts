@@ -130,6 +130,8 @@ export interface HostService {
   name: string;
   /** The advertised peer URLs, if the settings have any. */
   peerUrls?: readonly string[] | undefined;
+  /** Its `quota-backend-bytes`, if that is set. A negative value disables the quota. */
+  quotaBytes?: number | undefined;
   dataDir: string;
   /** The user of etcd, unless that is root or unknown. */
   owner?: Owner | undefined;

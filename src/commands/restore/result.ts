@@ -1,4 +1,5 @@
 /** The result of a restore or of its dry run. */
+import { withLogin } from '../../check/advice.ts';
 import type { KubeNeeds } from '../../check/kube-needs.ts';
 import { isUnnamed } from '../../datadir/membership.ts';
 import { formatId } from '../../format/ids.ts';
@@ -10,13 +11,14 @@ import type { Member } from '../../format/proto/member-json.ts';
 import type { Bump } from './bump.ts';
 import type { DatabaseResult, PageLayout } from './database.ts';
 import { endsDowngrade } from './edits.ts';
-import { neededFlags, planNextSteps, type PlannedMember } from './next-steps.ts';
+import { ctlCommand, findOwnService, neededFlags, planNextSteps, type PlannedMember } from './next-steps.ts';
 import type { OldMembers } from './old-members.ts';
 import {
   choiceNotes,
   type Choices,
   choiceWarnings,
   leftMemberWarnings,
+  otherUrlWarnings,
   peerUrlNotes,
   startWarnings,
 } from './pitfalls.ts';
@@ -195,6 +197,7 @@ export function makeResult(facts: Facts): RestoreResult {
       ...(facts.isCompatible ? [] : cautions),
       ...choiceWarnings(choices),
       ...leftMemberWarnings(members, [...facts.oldMembers, { members: facts.leftOut }]),
+      ...otherUrlWarnings(facts),
       ...startWarnings(facts, state),
     ]),
     steps: dryRun ? [] : planNextSteps(restored),
@@ -253,11 +256,15 @@ function listCautions(facts: Facts): Sentence[] {
   if (isDowngrading(facts))
     cautions.push(
       step(
-        'the downgrade that was enabled in the old cluster goes on; to stop it',
-        sh`etcdctl downgrade cancel`,
+        withLogin(
+          'the downgrade that was enabled in the old cluster goes on; to stop it, run on the host of a voter',
+          facts.snapshot.state.isAuthEnabled,
+        ),
+        sh`${ctlCommand(facts)} downgrade cancel`,
       ),
     );
-  for (const { flag, value, reason } of neededFlags({ ...facts, databaseBytes: facts.result.sizeBytes }))
+  const data = { ...facts, databaseBytes: facts.result.sizeBytes };
+  for (const { flag, value, reason } of neededFlags(data, findOwnService(facts)?.quotaBytes))
     cautions.push(`etcd needs --${flag} ${value}: ${reason}`);
   if (facts.digest === 'absent')
     cautions.push('the input has no SHA-256, so a changed value can go unnoticed');
@@ -271,5 +278,5 @@ function listNotes(facts: Facts): Sentence[] {
   const notes: string[] = [];
   if (facts.members.some(isUnnamed))
     notes.push('the backup wrongly lists voters as learners without a name; each takes the name of its host');
-  return [...notes, ...peerUrlNotes(facts)];
+  return [...notes, ...peerUrlNotes(facts, facts.snapshot.state)];
 }

@@ -16,6 +16,7 @@ import { formatMinor } from '../../store/versions.ts';
 import { readConnection } from '../../ui/connection-flags.ts';
 import { flagText } from '../../ui/flags.ts';
 import { type FindingJson, findingJson } from '../../ui/report-entry.ts';
+import type { ClusterRoute } from './ctl-step.ts';
 import { accessFlags, installStep } from './own-member.ts';
 import { isComplete, judgeQuorum, judgeVersions, planSteps, type Rollout, unaskedPeers } from './rollout.ts';
 import { type Survey, surveyEndpoints, surveyFromHost, TIMEOUT_MS } from './survey.ts';
@@ -37,7 +38,13 @@ export async function upgradeCheck(
   const server = readConnection(options, context.environment);
   const mayLackHost = input === undefined && options.root === undefined && options.installation === undefined;
   const subject = findSubject(input, { ...options, ...target }, mayLackHost && server !== undefined, context);
-  const base = { target, accessFlags: accessFlags(options) };
+  const route: ClusterRoute = {
+    connection: options,
+    host: subject?.host,
+    isHostByPath: input !== undefined,
+    hasVariable: server !== undefined,
+  };
+  const base = { target, route, accessFlags: accessFlags(options) };
   const operands = [
     ...(input === undefined ? [] : [argument(input)]),
     ...(options.walDir === undefined ? [] : [option('wal-dir', options.walDir)]),
@@ -47,7 +54,13 @@ export async function upgradeCheck(
     sh`etcdkit upgrade check ${[...operands, option('to', version)]}${base.accessFlags}`;
   const checkAlone = async (): Promise<UpgradeCheckResult> => {
     const survey = await surveyEndpoints(server!, undefined, context);
-    return withCluster(withoutFiles(server!, target, survey), { ...base, ask, survey, own: undefined });
+    return withCluster(withoutFiles(server!, target, survey), {
+      ...base,
+      route: { ...route, host: undefined },
+      ask,
+      survey,
+      own: undefined,
+    });
   };
   if (!subject) return await checkAlone();
 

@@ -2,9 +2,11 @@
 import { joinWithAnd, plural } from '../../base/text/humanize.ts';
 import { argument, sh, type ShellText } from '../../base/text/shell.ts';
 import { hinted, type Step, step } from '../../base/text/step.ts';
+import { withLogin } from '../../check/advice.ts';
 import type { Finding } from '../../errors.ts';
 import { agreedMinorOf, findMisfit, minorOf } from '../../host/version-rules.ts';
 import { flagText } from '../../ui/flags.ts';
+import { type Addressee, ctlSteps, type ClusterRoute } from './ctl-step.ts';
 import type { Survey, SurveyedMember } from './survey.ts';
 import { hasReached, type UpgradeTarget } from './target.ts';
 
@@ -27,6 +29,7 @@ export interface Rollout {
   ask(version: string): ShellText;
   /** The flags that lead another command to this cluster. */
   accessFlags: ShellText;
+  route: ClusterRoute;
 }
 
 const serves = ({ status }: SurveyedMember): boolean => status?.reads === true;
@@ -34,6 +37,16 @@ const serves = ({ status }: SurveyedMember): boolean => status?.reads === true;
 const isHidden = ({ status, release }: SurveyedMember): boolean => !status && release !== undefined;
 const namesOf = (members: readonly SurveyedMember[]): string => joinWithAnd(members.map(({ name }) => name));
 const releaseText = ({ to, release }: UpgradeTarget): string => release ?? to;
+
+function findAddressee({ survey, own }: Rollout): Addressee {
+  const isLearner = survey.members.some(({ id, isLearner }) => isLearner && id === own?.id);
+  const voters = survey.members.filter((member) => isLearner && !member.isLearner && serves(member));
+  return {
+    isRunning: true,
+    hasUsers: survey.hasUsers,
+    voterUrls: voters.map(({ status }) => status!.clientUrl),
+  };
+}
 
 /** Returns the findings about the order of versions. */
 export function judgeVersions(rollout: Rollout): Finding[] {
@@ -43,8 +56,9 @@ export function judgeVersions(rollout: Rollout): Finding[] {
   ];
   const misfit = findMisfit(releaseText(target), survey);
   if (misfit?.kind === 'older') {
-    const enable = sh`etcdctl downgrade enable ${argument(misfit.next)}`;
-    return fatal('upgrade.cluster-version', misfit.message, step('start the downgrade first', enable));
+    const ctl = ctlSteps(rollout.route, findAddressee(rollout));
+    const enable = ctl('start the downgrade first', sh`downgrade enable ${argument(misfit.next)}`);
+    return fatal('upgrade.cluster-version', misfit.message, enable);
   }
   if (misfit) {
     const hint = step(`take every member to ${misfit.next} first`, rollout.ask(misfit.next));
@@ -126,9 +140,13 @@ export function planSteps(rollout: Rollout): Step[] {
     return [step(`next is ${next.name}${reason}; on its host, run`, check)];
   }
   const isFirst = own!.isRunning && pending.length === survey.members.length;
-  const backup = sh`etcdkit backup ${argument(own!.backupDir)}${rollout.accessFlags}`;
+  // A learner sends no backup.
+  const [text, flags] = next.isLearner
+    ? ['save a backup on the host of a voter', sh``]
+    : ['save a backup', rollout.accessFlags];
+  const backup = sh`etcdkit backup ${argument(own!.backupDir)}${flags}`;
   return [
-    ...(isFirst ? [step('save a backup', backup)] : []),
+    ...(isFirst ? [step(withLogin(text, survey.hasUsers), backup)] : []),
     own!.install(wanted),
     step('check again', again),
   ];

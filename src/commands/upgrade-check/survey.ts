@@ -8,7 +8,7 @@ import type { MemberStatus } from '../../host/doctor/facts.ts';
 import { gatherFacts } from '../../host/doctor/gather.ts';
 import { askClientUrls } from '../../host/doctor/gather/peers.ts';
 import { askVersions, type ProbeAccess } from '../../host/doctor/gather/probes.ts';
-import { modelOf, nameOfMember } from '../../host/doctor/model.ts';
+import { hasUsers, modelOf, nameOfMember } from '../../host/doctor/model.ts';
 import { lowestClusterVersion, releaseOf } from '../../host/doctor/versions.ts';
 import type { Host } from '../../host/host.ts';
 import type { ClusterVersions } from '../../host/version-rules.ts';
@@ -31,13 +31,15 @@ export interface SurveyedMember {
 
 export interface Survey extends ClusterVersions {
   members: SurveyedMember[];
+  hasUsers: boolean;
 }
 
 /** Asks as `doctor` does. Returns undefined if no member of this host's cluster runs. */
 export async function surveyFromHost(host: Host, context: Context): Promise<Survey | undefined> {
   const options = { timeoutMs: TIMEOUT_MS, peerUrls: [], isCompareAsked: false, depth: 'answers' } as const;
   const facts = await gatherFacts(host, options, context);
-  const { members, entry, peers, data } = modelOf(facts);
+  const model = modelOf(facts);
+  const { members, entry, peers, data } = model;
   if (data !== 'own' || !entry || (!facts.isRunning && peers.length === 0)) return undefined;
   const surveyed = members.map((member): SurveyedMember => {
     const isAt = ({ url }: { url: string }): boolean => member.peerUrls.includes(url);
@@ -52,7 +54,11 @@ export async function surveyFromHost(host: Host, context: Context): Promise<Surv
       problem: (answer ?? outsider)?.problem,
     };
   });
-  return { clusterVersion: lowestClusterVersion([facts, ...peers]), members: surveyed };
+  return {
+    clusterVersion: lowestClusterVersion([facts, ...peers]),
+    members: surveyed,
+    hasUsers: hasUsers(model),
+  };
 }
 
 /** Lists the members at one endpoint. Throws `upgrade.peers` if they lack `memberId`. */
@@ -98,5 +104,6 @@ export async function surveyEndpoints(
       return { id, name: name || id, release: metrics?.release, clusterVersion, isLearner, status, problem };
     }),
   );
-  return { clusterVersion: lowestClusterVersion(members), members };
+  const needsLogin = members.some(({ status }) => status?.needsLogin);
+  return { clusterVersion: lowestClusterVersion(members), members, hasUsers: needsLogin };
 }

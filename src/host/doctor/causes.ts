@@ -105,7 +105,7 @@ const MACHINE = {
   },
   'stop-leftovers': {
     summary: 'etcd runs, but files of an earlier stop are left',
-    advice: 'Run etcdkit member start, which clears them and keeps the settings that run now.',
+    advice: 'Run etcdkit member start.',
   },
   'service-stopped': {
     summary: 'a service that runs etcd is stopped',
@@ -318,7 +318,7 @@ const CLUSTER = {
   },
   'downgrade-enabled': {
     summary: 'a downgrade is enabled, so the cluster version cannot rise',
-    advice: 'Install that version on one member at a time, or run etcdkit ctl --host downgrade cancel.',
+    advice: 'Install that version on one member at a time, or cancel the downgrade.',
   },
   'peer-untrusted': {
     summary: 'this member has no quorum, because certificates are rejected',

@@ -141,6 +141,15 @@ function proveOldCluster({ facts, outsiders }: ClusterModel): string[] | false {
   );
 }
 
+function proveChangedUrl({ facts: { deadUrl, settings } }: ClusterModel): string[] {
+  if (deadUrl === undefined) return [];
+  const others = settings.peerUrls.filter((url) => url !== deadUrl);
+  return [
+    `the cluster has ${deadUrl} for this member`,
+    ...(others.length > 0 ? [`its settings have ${others.join(', ')}`] : []),
+  ];
+}
+
 function describeStop({ purpose, path }: StopRecord & { path: string }): string {
   const command = purpose === 'unknown' ? 'a member command' : `member ${purpose}`;
   return `${command} has stopped it, according to ${path}`;
@@ -212,11 +221,7 @@ const TABLE: readonly Row[] = [
   ],
   ['diverged', ({ doubts }) => [...doubts.ahead, ...doubts.self], 'replace'],
   ['split-cluster', ({ doubts }) => doubts.others],
-  [
-    'peer-url-changed',
-    ({ facts }) => facts.deadUrl !== undefined && [`the cluster has ${facts.deadUrl} for this member`],
-    'update-url',
-  ],
+  ['peer-url-changed', proveChangedUrl, 'update-url'],
   ['version-gap', (model) => !hasLeader(model.facts) && proveMisfits('skips')(model)],
   [
     'peer-untrusted',

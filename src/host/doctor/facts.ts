@@ -71,6 +71,8 @@ const STATUS = z.object({
   /** The active alarms of its cluster, each with the member that it blames, if that is known. */
   alarms: z.array(z.object({ type: z.enum(['nospace', 'corrupt']), memberId: z.optional(id) })),
   isDowngrading: z.optional(flag),
+  /** Whether it has rejected the read for lack of a user or a permission. */
+  needsLogin: z.optional(flag),
   timings: z.optional(TIMINGS),
   /** Two hashes are comparable if their `range` is equal. */
   hash: z.optional(z.object({ range: text, value: count })),
@@ -112,16 +114,25 @@ const STORE = z.object({
   damage: z.optional(
     z.object({ id: z.enum(['database-damaged', 'wal-damaged', 'entries-lost']), proof: texts }),
   ),
+  /** Whether authentication is enabled. */
+  hasUsers: z.optional(flag),
   /** The target of an enabled downgrade. */
   downgradeTo: z.optional(text),
   /** The oldest version that can start from the data, if the installed one is older. */
   neededVersion: z.optional(text),
   /** A missing mount, whose revision is 0, or a directory nearby with later data of this member. */
-  betterCopy: z.optional(z.object({ path: text, revision: count })),
+  betterCopy: z.optional(z.object({ path: text, revision: count, clusterId: z.optional(id) })),
   /** Whether the data ends with the running process. */
   isUnsaved: flag,
   /** The content of the database. It is measured only if space is short. The sizes are those after etcd's own commands. */
-  usage: z.optional(z.object({ rows: z.array(USAGE_ROW), defragmentedBytes: count, compactedBytes: count })),
+  usage: z.optional(
+    z.object({
+      rows: z.array(USAGE_ROW),
+      defragmentedBytes: count,
+      compactedBytes: count,
+      isKubernetes: z.optional(flag),
+    }),
+  ),
 });
 
 /** The values from which `steps.ts` builds the commands that remove a local fault. */

@@ -157,19 +157,21 @@ export const NEEDS = {
     if (members.length === 1) return 'the other cluster has a single member, which may have begun anew';
     if (!facts.store.hasKeys || isWipedFirstNode(model)) return false;
     if (!latest) return 'no leader was compared with it';
-    if (doubts.ahead.length > 0) return doubts.ahead[0];
-    if (data === 'foreign') return !hasLostOnlyWal(model) && 'it has keys of another cluster';
-    return !facts.store.damage && doubts.self[0];
+    if (data === 'foreign') return hasLostOnlyWal(model) ? doubts.ahead[0] : 'it has keys of another cluster';
+    return doubts.ahead[0] ?? (!facts.store.damage && doubts.self[0]);
   },
 
   hasKeys: ({ facts }) => !facts.store.hasKeys && 'it has no keys',
 
   leader: ({ facts, serving }) => !hasLeader(facts) && serving.length === 0 && 'there is no leader',
 
+  /** A move to TLS is a step of etcd's own guide. A move away from it is more likely a slip. */
   hasNewUrl({ facts: { settings, deadUrl = '' } }) {
-    const isUsable = (url: string): boolean => url !== deadUrl && url.split(':')[0] === deadUrl.split(':')[0];
+    const [scheme] = deadUrl.split(':');
+    const isUsable = (url: string): boolean =>
+      url !== deadUrl && (url.startsWith(`${scheme}:`) || url.startsWith(`${scheme}s:`));
     const hasOne = settings.listens && settings.peerUrls.every(isUsable);
-    return !hasOne && 'it advertises no other URL with that scheme on which it listens';
+    return !hasOne && 'it advertises no other URL on which it listens, or only one that gives up TLS';
   },
 
   allAgree: (model) => !areAllEqual(model) && 'the hashes of all voters could not be compared',
@@ -257,7 +259,7 @@ export const NEED_ADVICE: Record<NeedName, string> = {
   nothingLost:
     'If the others have the right data, name one of them in etcdkit member replace --copy-from NAME. If this member has it, build a new cluster from it, as in "etcdkit runbook quorum-lost".',
   hasKeys: 'Restore a backup, as in "etcdkit runbook all-members-gone".',
-  leader: `${ASK_OTHERS} If most members have new addresses, build a new cluster as in "etcdkit runbook quorum-lost".`,
+  leader: ASK_OTHERS,
   hasNewUrl: 'Correct listen-peer-urls or initial-advertise-peer-urls, and restart etcd.',
   allAgree: `${ASK_OTHERS} A comparison needs all voters, and at least three, so finish any replacement first.`,
 };

@@ -113,13 +113,31 @@ export const isInstallPending = (facts: DoctorFacts): boolean =>
 export const isReplaced = ({ host }: DoctorFacts, { clusterId }: PeerFacts): boolean =>
   clusterId !== undefined && host.replacedIds?.includes(clusterId) === true;
 
-/** Returns the better copy of this member's data, unless the leader has reached its revision. */
-export function findBetterCopy({ facts, latest, peers }: Membership): string | undefined {
+/** Returns whether the data or an answer shows that the cluster has users. */
+export const hasUsers = (model: Membership): boolean =>
+  (model.data === 'own' && model.facts.store.hasUsers === true) ||
+  statusesOf(model).some(({ needsLogin }) => needsLogin);
+
+/** Returns whether the copy near the data is of another cluster than the peers, or else than the data in use. */
+export function isCopyOfOtherCluster({ facts: { store }, peers }: Membership): boolean {
+  const current = peers[0]?.clusterId ?? (store.hasKeys ? store.clusterId : undefined);
+  return current !== undefined && (store.betterCopy?.clusterId ?? current) !== current;
+}
+
+/**
+ * Returns the better copy of this member's data, unless the leader has reached its revision. If the leader of another
+ * cluster has not, that cluster may have begun anew, so the operator must choose.
+ */
+export function findBetterCopy(model: Membership): string | undefined {
+  const { facts, latest, peers } = model;
   const copy = facts.store.betterCopy;
   if (!copy) return undefined;
   if (copy.revision === 0) return `${copy.path} is not mounted`;
   const isSuperseded = peers.length > 0 && latest !== undefined && latest.revision >= copy.revision;
-  return isSuperseded ? undefined : `${copy.path} has data at revision ${copy.revision}`;
+  if (isSuperseded) return undefined;
+  return isCopyOfOtherCluster(model)
+    ? `${copy.path} has data of another cluster, ${copy.clusterId}`
+    : `${copy.path} has data at revision ${copy.revision}`;
 }
 
 /** Equal settings give equal ids, so a peer must also know this member, and be known to it. */

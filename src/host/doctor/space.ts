@@ -2,7 +2,7 @@
 import { humanizeBytes } from '../../base/text/humanize.ts';
 import { SEGMENT_SIZE } from '../../format/wal/layout.ts';
 import { isRancher } from '../host.ts';
-import type { DoctorFacts, MemberStatus, UsageRow } from './facts.ts';
+import type { DoctorFacts, ListedMember, MemberStatus, UsageRow } from './facts.ts';
 import { type ClusterModel, statusesOf } from './model.ts';
 
 /** Number of rows in the facts and in the proof. */
@@ -42,11 +42,21 @@ export const quotaShareOf = ({ sizeBytes, quotaBytes }: MemberStatus): number =>
 
 /** Returns the member that is nearest to its quota. Any member can raise the alarm for all. */
 export const findFullest = (model: ClusterModel): MemberStatus | undefined =>
-  statusesOf(model).sort((a, b) => quotaShareOf(b) - quotaShareOf(a))[0];
+  statusesOf(model).sort((a, b) => quotaShareOf(b) - quotaShareOf(a) || b.sizeBytes - a.sizeBytes)[0];
 
 export function isNearQuota(model: ClusterModel): boolean {
   const fullest = findFullest(model);
   return fullest !== undefined && quotaShareOf(fullest) >= QUOTA_SHARE_MAX;
+}
+
+/** Returns the learners that have data, and are not known to be well below their quotas. */
+export function listFullLearners({ facts, members, entry, peers }: ClusterModel): ListedMember[] {
+  return members.filter((member) => {
+    const responder = member === entry ? facts : peers.find(({ url }) => member.peerUrls.includes(url));
+    const status = responder?.status;
+    const hasRoom = status !== undefined && status.quotaBytes > 0 && quotaShareOf(status) < QUOTA_SHARE_MAX;
+    return member.isLearner && member.hasStarted && !hasRoom;
+  });
 }
 
 /** Returns whether no compaction and no defragmentation can make lasting room. */
@@ -71,11 +81,16 @@ export function describeQuota(model: ClusterModel): string[] {
   const { sizeBytes, quotaBytes } = findFullest(model)!;
   const ownBytes = facts.status?.sizeBytes ?? sizeBytes;
   const isOtherSize = sizeBytes - ownBytes >= GAIN_SHARE_MIN * sizeBytes;
+  const quotas = new Set(statusesOf(model).flatMap((status) => status.quotaBytes || []));
+  const quota = quotaBytes > 0 ? `its quota is ${humanizeBytes(quotaBytes)}` : 'it reports no quota';
   return [
-    `the largest database has ${humanizeBytes(sizeBytes)}, and its quota is ${humanizeBytes(quotaBytes)}`,
+    `the ${quotas.size > 1 ? 'fullest' : 'largest'} database has ${humanizeBytes(sizeBytes)}, and ${quota}`,
+    ...(quotas.size > 1
+      ? ['the quotas of the members differ, and the first one reached stops all writes']
+      : []),
     ...(isOtherSize ? [`that of this member has ${humanizeBytes(ownBytes)}`] : []),
     ...describeUsage(facts),
-    ...(findGains(facts, sizeBytes).compact ? [describeCompaction(facts)] : []),
+    ...(findGains(facts, sizeBytes).compact ? [describeCompaction(model)] : []),
   ];
 }
 
@@ -88,13 +103,20 @@ function describeUsage({ store: { usage } }: DoctorFacts): string[] {
   ];
 }
 
-function describeCompaction({ host, settings }: DoctorFacts): string {
-  if (settings.hasAutoCompaction) return 'automatic compaction is on';
-  const isKubernetes = host.kind === 'kubeadm' || isRancher(host);
+/** Only the leader compacts by its settings, and no member shows those of another. */
+function describeCompaction({ facts: { host, settings, status, store } }: ClusterModel): string {
+  if (host.dataOnlyHint !== undefined) return 'the settings of automatic compaction are unknown';
+  const state = `automatic compaction is ${settings.hasAutoCompaction ? 'on' : 'off'}`;
+  const isKubernetes = host.kind === 'kubeadm' || isRancher(host) || store.usage?.isKubernetes === true;
+  if (status?.role !== 'leader') {
+    const client = isKubernetes ? '; a running API server compacts too' : '';
+    return `${state} here, but only auto-compaction-retention of the leader counts${client}`;
+  }
+  if (settings.hasAutoCompaction) return state;
   const effect = isKubernetes
     ? 'only a running API server compacts'
-    : 'history grows until auto-compaction-retention is set';
-  return `automatic compaction is off, so ${effect}`;
+    : 'history grows until a client compacts, or auto-compaction-retention is set';
+  return `${state}, so ${effect}`;
 }
 
 /** Returns the remedy for a database that is at or near its quota. */

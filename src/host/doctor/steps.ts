@@ -2,7 +2,7 @@
 import { dirname, join } from 'node:path';
 import { joinWithAnd } from '../../base/text/humanize.ts';
 import { argument, option, overSsh, sh, type ShellText } from '../../base/text/shell.ts';
-import { recoverCommand } from '../../check/advice.ts';
+import { LOGIN_ADVICE, recoverCommand, withLogin } from '../../check/advice.ts';
 import { MEMBER_DIRECTORY } from '../../format/datadir.ts';
 import { memberDatabasePath } from '../../datadir/paths.ts';
 import { startCommands, stopCommands } from '../service.ts';
@@ -13,12 +13,21 @@ import { adviceForNeed, describeGivingUp, type GatedAction } from './gate.ts';
 import {
   type ClusterModel,
   hasNeverStarted,
+  hasUsers,
+  isCopyOfOtherCluster,
   isReplaced,
   nameOfMember,
   statusesOf,
   votersIn,
 } from './model.ts';
-import { adviseOnDisk, adviseOnQuota, findFullest, findGains, isNearQuota } from './space.ts';
+import {
+  adviseOnDisk,
+  adviseOnQuota,
+  findFullest,
+  findGains,
+  isNearQuota,
+  listFullLearners,
+} from './space.ts';
 import { isRancher, selectorOf } from '../host.ts';
 import { step, type Step } from '../../base/text/step.ts';
 
@@ -37,6 +46,9 @@ const REFUSED: Record<GatedAction, string> = {
   shrink: 'A compaction is not the remedy now',
   disarm: 'It is not safe to clear the alarm',
 };
+
+/** The actions whose commands need the role root. */
+const NEED_LOGIN: ReadonlyArray<PlannedStep['do']> = ['replace', 'update-url', 'shrink', 'disarm'];
 
 const START_CAUTION =
   'No leader has confirmed the data of this member, so keep it stopped if its cluster was restored or rebuilt without it.';
@@ -172,13 +184,33 @@ function updateUrlSteps({ facts, entry, serving }: ClusterModel): Step[] {
   const others = serving.map(({ status }) => status.clientUrl);
   const urls = option('peer-urls', facts.settings.peerUrls.join());
   const update = sh`${ctlCommand(facts, others)} member update ${argument(entry?.id ?? '')} ${urls}`;
-  return [step('Unless this host is a copy whose original will return, register its new URL', update)];
+  const isMoveToTls = facts.deadUrl?.startsWith('http:') && facts.settings.peerUrls[0]?.startsWith('https:');
+  const trust = 'Each other member needs a peer certificate, and must trust the CA of this one.';
+  return [
+    ...(isMoveToTls ? [step(trust)] : []),
+    step('Unless this host is a copy whose original will return, register its new URL', update),
+  ];
+}
+
+/** Only a quorum can register a URL, and members that have all moved have none. */
+function wayBackSteps({ facts: { deadUrl, host } }: ClusterModel): Step[] {
+  return [
+    step(
+      `Its new URL cannot be registered without a leader. Put ${deadUrl} back as listen-peer-urls and initial-advertise-peer-urls in ${host.settingsPlace}, and restart etcd. Run etcdkit doctor on the other hosts, and put their old URLs back too.`,
+    ),
+    step(
+      'Once there is a leader, change one member at a time, and run etcdkit doctor on its host after each.',
+    ),
+    step(
+      'If the old addresses are gone for good, build a new cluster instead, with the new URLs as --initial-cluster, as in "etcdkit runbook quorum-lost".',
+    ),
+  ];
 }
 
 function shrinkSteps(model: ClusterModel): Step[] {
   const disarm = sh`${voterCommand(model)} alarm disarm`;
   const statuses = statusesOf(model);
-  const areAllKnown = statuses.length === model.members.length;
+  const areAllKnown = statuses.filter(({ quotaBytes }) => quotaBytes > 0).length === model.members.length;
   const gains = findGains(model.facts, findFullest(model)!.sizeBytes);
   if (areAllKnown && !(isNearQuota(model) && gains.defrag))
     return [step('All members are below their quotas again. Clear the alarm', disarm)];
@@ -191,12 +223,16 @@ function shrinkSteps(model: ClusterModel): Step[] {
       ? (['Drop the history of the keys, shrink the databases,', compact, defrag] as const)
       : (['Shrink the databases,', defrag] as const);
   const pause = 'Each member pauses meanwhile';
-  if (voterUrlsOf(model).length === votersIn(model.members).length)
+  const doAllServe = voterUrlsOf(model).length === votersIn(model.members).length;
+  const learners = listFullLearners(model).map((learner) =>
+    step(
+      `The learner ${nameOfMember(learner)} rejects that, and would raise the alarm again. On its host, stop etcd, run etcdkit defrag with its --data-dir, and start etcd.`,
+    ),
+  );
+  if (doAllServe && learners.length === 0)
     return [step(`${work} and clear the alarm. ${pause}`, ...commands, disarm)];
-  return [
-    step(`${work} and ignore the failure at a member that does not serve. ${pause}`, ...commands),
-    step('Clear the alarm', disarm),
-  ];
+  const rest = doAllServe ? 'one voter at a time' : 'and ignore the failure at a member that does not serve';
+  return [step(`${work} ${rest}. ${pause}`, ...commands), ...learners, step('Clear the alarm', disarm)];
 }
 
 const ACTIONS: Record<GatedAction | 'check-again', (model: ClusterModel) => Step[]> = {
@@ -291,22 +327,41 @@ function fixSteps(fix: LocalFix, { host, time }: DoctorFacts): Step[] {
 function adviseOnUnstarted(model: ClusterModel): string {
   const removals = model.absent
     .filter((member) => hasNeverStarted(member, model))
-    .map(({ id }) => `"${sh`${ctlCommand(model.facts)} member remove ${argument(id)}`}"`);
+    .map(({ id }) => `"${sh`${voterCommand(model)} member remove ${argument(id)}`}"`);
   const way = model.facts.status?.reads
-    ? `run ${joinWithAnd(removals)}`
+    ? withLogin(`run ${joinWithAnd(removals)}`, hasUsers(model))
     : 'follow "etcdkit runbook quorum-lost"';
   return `Start etcd at that URL. If the member is a mistake, ${way}.`;
 }
+
+function adviseOnDowngrade(model: ClusterModel): string {
+  const cancel = withLogin(`run "${sh`${voterCommand(model)} downgrade cancel`}"`, hasUsers(model));
+  return `Install that version on one member at a time, or ${cancel}.`;
+}
+
+function adviseOnLearner(model: ClusterModel): string {
+  const replace = sh`etcdkit ${[sh`member replace`, clusterFlags(model.facts)]}`;
+  return `Unless it is a standby, ${withLogin(`give it a vote with "${replace}"`, hasUsers(model))}.`;
+}
+
+const CHOOSE_CLUSTER =
+  'Revisions do not show which of two clusters is right. If it is that of the copy, build a new cluster from it, as in "etcdkit runbook quorum-lost". Otherwise move the copy elsewhere.';
 
 /** The remedies that depend on the facts. They replace the fixed ones. */
 const MEASURED_ADVICE: Partial<Record<CauseId, (model: ClusterModel) => string | undefined>> = {
   'binary-too-old': ({ facts: { store } }) =>
     store.neededVersion && `Install etcd ${store.neededVersion} on this host: it can start from this data.`,
+  'data-elsewhere': (model) =>
+    model.peers.length > 0 && isCopyOfOtherCluster(model) ? CHOOSE_CLUSTER : undefined,
   'disk-full': adviseOnDisk,
+  'downgrade-enabled': adviseOnDowngrade,
+  learner: adviseOnLearner,
   'low-disk': adviseOnDisk,
   'never-started': adviseOnUnstarted,
   nospace: adviseOnQuota,
   'near-quota': adviseOnQuota,
+  'stop-leftovers': ({ facts }) =>
+    `Run ${sh`etcdkit ${[sh`member start`, hostFlags(facts)]}`}, which clears them and keeps the settings that run now.`,
 };
 
 /** Returns the remedy for a cause or a warning, as a sentence. */
@@ -329,11 +384,15 @@ function withStoppedService(model: ClusterModel): ClusterModel {
 function describeStep(planned: PlannedStep, model: ClusterModel): Step[] {
   if (planned.do === 'fix') return fixSteps(planned.fix, model.facts);
   if (planned.do === 'advise') return [step(adviceFor(planned.id, model))];
+  if (planned.do === 'refuse' && planned.action === 'update-url' && planned.need === 'leader')
+    return wayBackSteps(model);
   if (planned.do === 'refuse')
     return [
       step(`${REFUSED[planned.action]}: ${planned.reason}. ${adviceForNeed(planned.need, model.facts.host)}`),
     ];
-  return ACTIONS[planned.do](model);
+  const needsLogin = NEED_LOGIN.includes(planned.do) && hasUsers(model);
+  const login = needsLogin ? [step(`The cluster has users, so ${LOGIN_ADVICE}.`)] : [];
+  return [...login, ...ACTIONS[planned.do](model)];
 }
 
 export function describeSteps(plan: readonly PlannedStep[], model: ClusterModel): Step[] {

@@ -5,7 +5,7 @@ import { test, type TestContext } from 'node:test';
 import { restoreText } from '../../../src/commands/restore/print.ts';
 import { role } from '../../../src/format/proto/authpb.ts';
 import { plainContext } from '../../../src/context.ts';
-import type { RestoreRequest } from '../../../src/commands/restore/request.ts';
+import type { HostService, RestoreRequest } from '../../../src/commands/restore/request.ts';
 import type { RestoreResult } from '../../../src/commands/restore/result.ts';
 import { restoreSnapshot } from '../../../src/commands/restore/restore.ts';
 import { buildDatabase, type DatabaseSpec, memberRow, sealed, text } from '../../store/database-builder.ts';
@@ -51,10 +51,40 @@ test('restored-member-joins-running-cluster: warns only if the old member ids ar
   };
   assert.match(
     unwrapped(restoreText(await restore(t, old, ONE_OF_THREE), { isVerbose: false })),
-    /warning .*member remove.*member add.*empty data directory/,
+    /warning .*reuses member ids.*\n +warning .*etcdkit member replace/,
   );
   assert.deepEqual((await restore(t, old, { ...ONE_OF_THREE, initialClusterToken: 'new' })).warnings, []);
   assert.deepEqual((await restore(t, old, ALONE)).warnings, []);
+});
+
+const serviceOf = (changes: Partial<HostService>): HostService => ({
+  selector: 'c',
+  flags: [],
+  isManaged: true,
+  name: 'c',
+  peerUrls: ['http://10.0.0.3:2380'],
+  dataDir: '/absent',
+  walDir: undefined,
+  ...changes,
+});
+
+test('warns if this host has another peer URL for the member of its name', async (t) => {
+  const warningsWith = async (changes: Partial<HostService>): Promise<string[]> =>
+    (await restore(t, {}, { ...ONE_OF_THREE, services: [serviceOf(changes)] })).warnings;
+  const peerUrls = ['https://10.0.0.3:2380'];
+  assert.match(
+    (await warningsWith({ peerUrls })).join(),
+    /^c is restored with the peer URL http:\/\/10.0.0.3:2380, but .* have https:\/\/10.0.0.3:2380.*--initial-cluster/,
+  );
+  for (const changes of [{}, { peerUrls: undefined }, { peerUrls, name: 'other' }])
+    assert.deepEqual(await warningsWith(changes), []);
+});
+
+test('judges the size by the quota of this host', async (t) => {
+  const notesWith = async (quotaBytes: number): Promise<string[]> =>
+    (await restore(t, {}, { ...ALONE, services: [serviceOf({ quotaBytes })] })).notes;
+  assert.match((await notesWith(4096)).join(), /needs --quota-backend-bytes .* above this host's quota/);
+  assert.deepEqual(await notesWith(-1), []);
 });
 
 test('role-name-not-utf8: warns if the target version is 3.7', async (t) => {

@@ -7,7 +7,7 @@ import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { diagnose } from '../../../src/host/doctor/diagnosis.ts';
-import type { DoctorFacts } from '../../../src/host/doctor/facts.ts';
+import type { DoctorFacts, PeerFacts } from '../../../src/host/doctor/facts.ts';
 import { parseFacts } from '../../../src/host/doctor/saved-facts.ts';
 import { NEEDS, type NeedName } from '../../../src/host/doctor/gate.ts';
 import { LAWS, modelOf } from '../../../src/host/doctor/model.ts';
@@ -91,6 +91,57 @@ test('does not take a restored member, or one that answers, for one that has nev
     [restored, answering].map((facts) => diagnose(facts).cause?.id),
     ['no-quorum', 'peer-untrusted'],
   );
+});
+
+const textOf = (facts: DoctorFacts): string => diagnosisText(diagnose(facts)).replaceAll(/\s+/g, ' ');
+
+test('names the login first, if the data or an answer shows users', () => {
+  const [byData, byAnswer] = [factsOf('systemd-nospace'), factsOf('systemd-wiped-member')];
+  assert.doesNotMatch(textOf(byData) + textOf(byAnswer), /ETCDCTL_USER/);
+  byData.store.hasUsers = true;
+  byAnswer.peers[0]!.status!.needsLogin = true;
+  for (const facts of [byData, byAnswer]) assert.match(diagnose(facts).steps[0]!.text, /export ETCDCTL_USER/);
+});
+
+test('registers a URL that adds TLS, and none that gives it up', () => {
+  const commandsFor = (registered: string, wanted: string): string => {
+    const facts = factsOf('new-peer-port');
+    facts.deadUrl = facts.deadUrl!.replace(/^\w+/, registered);
+    facts.settings.peerUrls = facts.settings.peerUrls.map((url) => url.replace(/^\w+/, wanted));
+    return diagnose(facts)
+      .steps.flatMap(({ commands }) => commands)
+      .join();
+  };
+  assert.match(commandsFor('http', 'https'), /member update \w+ --peer-urls https:/);
+  assert.equal(commandsFor('https', 'http'), '');
+});
+
+test('has a full learner shrunk before the alarm is cleared', () => {
+  const facts = factsOf('systemd-nospace');
+  const [{ url }] = facts.peers as [PeerFacts];
+  for (const { members } of [facts.store, ...facts.peers])
+    members.find(({ peerUrls }) => peerUrls.includes(url))!.isLearner = true;
+  assert.match(textOf(facts), /defrag --cluster 2\. The learner .* 3\. Clear the alarm/);
+});
+
+test('claims only those settings of the cluster that it has seen', () => {
+  const facts = factsOf('systemd-nospace');
+  facts.settings.hasAutoCompaction = true;
+  facts.status!.role = 'follower';
+  facts.peers[0]!.status!.quotaBytes *= 2;
+  assert.match(textOf(facts), /quotas of the members differ.*is on here, but only .* of the leader counts/);
+  for (const { status } of [facts, ...facts.peers]) status!.quotaBytes = 0;
+  assert.match(textOf(facts), /it reports no quota/);
+  assert.doesNotMatch(textOf(facts), /below their quotas/);
+});
+
+test('does not call a copy of another cluster better because of its revision', () => {
+  const facts = factsOf('systemd-wiped-member');
+  facts.store.betterCopy = { path: '/old/member', revision: 1e9, clusterId: facts.peers[0]!.clusterId };
+  assert.match(textOf(facts), /at revision 1000000000 .* move that data into place/);
+  facts.store.betterCopy.clusterId = 'abc';
+  assert.match(textOf(facts), /another cluster, abc/);
+  assert.doesNotMatch(textOf(facts), /1000000000|into place/);
 });
 
 test('--copy-from takes the name, the id or the peer URL of a member', () => {

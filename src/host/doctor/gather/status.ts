@@ -75,6 +75,7 @@ export async function askStatus(question: StatusQuestion, access: ProbeAccess): 
     quotaBytes: Number.isSafeInteger(metrics.quotaBytes) ? Math.max(metrics.quotaBytes, 0) : 0,
     connectedIds: metrics.activePeerIds.map(formatId),
     alarms,
+    needsLogin: service?.needsLogin || undefined,
     timings: metrics.timings,
   };
   const failure = service

@@ -60,6 +60,7 @@ export function storeOf(seen: Observation, local: readonly LocalFault[]): StoreF
     revision,
     index: data.schema?.consistentIndex ?? 0,
     term: version && TRAITS[version].storesTerm ? term : 0,
+    hasUsers: data.schema?.isAuthEnabled || undefined,
     downgradeTo: data.schema?.downgrade?.isEnabled ? data.schema.downgrade.targetVersion : undefined,
     betterCopy: findCopy(seen, { hasKeys, local }),
     isUnsaved: seen.isRunning && local.some(({ id }) => id === 'data-detached' || id === 'data-off-volume'),
@@ -71,9 +72,12 @@ function writtenMsIn(memberDir: string): number {
   return identityIfVisible(database) ? statSync(database).mtimeMs : 0;
 }
 
-/** After a restore, the former data can have a higher revision. So beside data with keys, a copy must also be newer. */
+/**
+ * A restore can keep the cluster id and lower the revision. So beside data with keys, a copy must also be written later.
+ * Between two clusters, only that time counts.
+ */
 function findCopy(
-  { host, data, nearby }: Observation,
+  { host, data, nearby, replacedIds }: Observation,
   { hasKeys, local }: { hasKeys: boolean; local: readonly LocalFault[] },
 ): StoreFacts['betterCopy'] {
   const isUnmounted = local.some(({ id, level }) => id === 'disk-unmounted' && level === 'cause');
@@ -83,14 +87,22 @@ function findCopy(
   const isBetter = ({ memberDir, data: other, isGivenUp }: NearbyMember): boolean => {
     const isOwn =
       other.schema?.members.some((one) => one.id === other.memberId && one.name === name) === true;
-    const isAhead = (other.revision ?? 0) > Math.max(data.revision ?? 0, EMPTY_STORE_REVISION);
-    if (isGivenUp || !isOwn || !isAhead) return false;
+    const isReplaced = replacedIds.some((id) => id === idText(other.clusterId));
+    const isOtherCluster = (other.clusterId ?? data.clusterId) !== (data.clusterId ?? other.clusterId);
+    const revisionToBeat = Math.max(isOtherCluster ? 0 : (data.revision ?? 0), EMPTY_STORE_REVISION);
+    if (isGivenUp || isReplaced || !isOwn || (other.revision ?? 0) <= revisionToBeat) return false;
     return !hasKeys || (!isUnusedRestore(other) && writtenMsIn(memberDir) > writtenMs);
   };
   const copies = nearby
     .filter(isBetter)
-    .map((one) => ({ path: one.memberDir, revision: one.data.revision! }));
-  return copies.sort((a, b) => b.revision - a.revision)[0];
+    .sort((a, b) => writtenMsIn(b.memberDir) - writtenMsIn(a.memberDir))
+    .map(({ memberDir, data: other }) => ({
+      path: memberDir,
+      revision: other.revision!,
+      clusterId: idText(other.clusterId),
+    }));
+  const ofLatestCluster = copies.filter(({ clusterId }) => clusterId === copies[0]!.clusterId);
+  return ofLatestCluster.sort((a, b) => b.revision - a.revision)[0];
 }
 
 /** Checks the files in full, and adds the results to the facts. */

@@ -38,6 +38,7 @@ export async function addUsage({ host, store, status }: DoctorFacts, context: Co
     rows: listLargestRows(report),
     defragmentedBytes: forecast.defragmented.etcds,
     compactedBytes: forecast.compacted.etcds,
+    isKubernetes: report.rows.some(({ name }) => isKind(name)) || undefined,
   };
   // The metrics have only a compaction since the start.
   if (status) status.compactRevision = Math.max(status.compactRevision, compactRevision);
@@ -53,9 +54,12 @@ async function measure(dataDir: string, context: Context): Promise<SpaceReport |
   }
 }
 
+/** Any other group is a prefix, or the keys without one. */
+const isKind = (name: string): boolean => name !== '' && !name.endsWith('/');
+
 function describeGroup(name: string): string {
   if (name === '') return 'keys without a prefix';
-  return name.endsWith('/') ? `keys under ${keyText(name)}` : `${keyText(name)} objects`;
+  return isKind(name) ? `${keyText(name)} objects` : `keys under ${keyText(name)}`;
 }
 
 /** Preallocated space is left out, because it does not count against the quota. */
