@@ -56,18 +56,18 @@ export class KubeClock {
 
 /** Returns the last revision dated at or before `timeMs`, and the first one dated after it. */
 export async function bracketTime(rows: BackendView, timeMs: number, pacer: Pacer): Promise<TimeBracket> {
-  const byLeases = await bracket(rows, timeMs, pacer, isLeaseKey);
+  const byLeases = bracket(await readClock(rows, pacer, isLeaseKey), timeMs);
   const { before, after } = byLeases;
   if (before && after && after.timeMs - before.timeMs <= PRECISE_MS) return byLeases;
-  return await bracket(rows, timeMs, pacer, () => true);
+  return bracket(await readClock(rows, pacer), timeMs);
 }
 
-async function bracket(
+/** Returns the dated revisions, from the records of the keys that `isDecoded` selects. */
+export async function readClock(
   rows: BackendView,
-  limitMs: number,
   pacer: Pacer,
-  isDecoded: (key: string) => boolean,
-): Promise<TimeBracket> {
+  isDecoded: (key: string) => boolean = () => true,
+): Promise<DatedRevision[]> {
   const clock = new KubeClock();
   await eachRecord(rows, { pacer, report: () => {} }, (record, { value }) => {
     const key = latin1(value, record.keyStart, record.keyEnd);
@@ -75,7 +75,10 @@ async function bracket(
     const { object } = decodeKubeValue(value.subarray(record.valueStart, record.valueEnd));
     clock.add(record.main, lastChangeTime(object), isLeaseKey(key));
   });
-  const dated = clock.dated();
+  return clock.dated();
+}
+
+function bracket(dated: readonly DatedRevision[], limitMs: number): TimeBracket {
   const count = partitionPoint(dated, (point) => point.timeMs <= limitMs);
   return { before: dated[count - 1], after: dated[count] };
 }

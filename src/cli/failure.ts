@@ -5,6 +5,7 @@ import { describeFailure } from '../ui/exit.ts';
 import { hasWrittenOutput, withoutLogins, writeReport } from '../ui/output.ts';
 import { encodeJson } from '../ui/print/json.ts';
 import { type WhereJson, whereJson } from '../ui/report-entry.ts';
+import { hintSteps } from '../base/text/step.ts';
 
 /** The JSON of a command that has failed. */
 export type FailureJson = {
@@ -21,11 +22,22 @@ export type FailureJson = {
   };
 };
 
-/** Returns the error with the newest backup as a hint, if a command for one backup was given a folder of them. */
+/** Returns the error with a changed command line as its hint: for a compacted point, or for a folder of backups. */
 export async function explainFailure(error: unknown, line: CommandLine): Promise<unknown> {
+  const mayUseBackups = line.command?.flags['backups'] !== undefined && !line.given.has('backups');
+  if (mayUseBackups && error instanceof ToolError && isCompactedPoint(error, line))
+    return (await import('./backups-hint.ts')).withBackupsHint(error, line);
   const mayBeFolder = error instanceof ToolError && error.code === 'kind.unknown';
   if (!line.command?.operands.isOneBackup || !mayBeFolder) return error;
   return await (await import('./backup-directory.ts')).withNewestBackup(error, line);
+}
+
+/** The search for a time or a deletion suggests a command only if the input is compacted. */
+function isCompactedPoint(error: ToolError, { given, operands }: CommandLine): boolean {
+  const hasPoint =
+    given.has('until') || given.has('rev') || operands.some((operand) => /@\d+$/.test(operand));
+  const hasCommand = hintSteps(error).some(({ commands }) => commands.length > 0);
+  return hasPoint && (error.code === 'mvcc.compacted' || (error.code === 'recover.until' && hasCommand));
 }
 
 /**

@@ -52,6 +52,8 @@ export interface Misfit {
 
 export const minorOf = (release: string): number => parseVersion(release)?.minor ?? NaN;
 
+const hasPatch = (release: string): boolean => release.split('.').length > 2;
+
 /** Returns the minor version of the cluster, unless its members have not agreed on one. */
 export function agreedMinorOf({ clusterVersion = '' }: ClusterVersions): number | undefined {
   const version = parseVersion(clusterVersion);
@@ -76,7 +78,8 @@ export function findMisfit(release: string, cluster: ClusterVersions): Misfit | 
     return { kind: 'skips', message, next: `3.${oldest + 1}` };
   }
   const unpatched = behind.filter(
-    (one) => minor > oldest && patchBefore && isEarlierPatch(one.release, patchBefore),
+    (one) =>
+      minor > oldest && patchBefore && hasPatch(one.release) && isEarlierPatch(one.release, patchBefore),
   );
   if (unpatched.length === 0) return undefined;
   const message = `${describeRunning(unpatched)}, but a rolling upgrade to ${known} requires ${patchBefore} or later`;

@@ -225,6 +225,7 @@ function assertWalDirApplies(input: OpenedInput, { walDir, appliesWalToFile }: I
  * An operation that opens an operand several times needs it, because a stream cannot be read again.
  */
 export function sharingInputs(context: Context): Context & AsyncDisposable {
+  if (context.unpacked) return { ...context, async [Symbol.asyncDispose]() {} };
   const unpacked = new Map<string, Promise<Disposable>>();
   return {
     ...context,

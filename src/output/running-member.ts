@@ -104,21 +104,21 @@ async function copyWal(
   for (const name of files.snaps) {
     const path = join(to.snapDir, name);
     removeTree(context.disk, path);
-    await copyStart(join(from.snapDir, name), path, undefined, context);
+    await copyStart(join(from.snapDir, name), path, {}, context);
   }
   const cuts = new Map<string, BundleCut>();
   for (const segment of files.segments) {
     const name = formatSegmentName(segment);
     const isLast = segment.path === end.file;
     const sizeBytes = isLast ? end.offset : undefined;
-    const cutBytes = await copyStart(segment.path, join(to.walDir, name), sizeBytes, context);
+    const cutBytes = await copyStart(segment.path, join(to.walDir, name), { sizeBytes }, context);
     if (cutBytes > 0) cuts.set(name, { sizeBytes: cutBytes, reason: end.reason });
     if (isLast) break;
   }
   for (const { path } of listRenamedSegments(from.walDir)) {
     const copy = join(to.walDir, basename(path));
     removeTree(context.disk, copy);
-    await copyStart(path, copy, undefined, context);
+    await copyStart(path, copy, {}, context);
   }
   return cuts;
 }
@@ -160,11 +160,11 @@ function endFor(
   return { file, offset, reason: END_REASONS[verdict] };
 }
 
-/** Copies the first `sizeBytes` bytes, or the whole file. Returns the number of bytes omitted. */
-async function copyStart(
+/** Copies the first `sizeBytes` bytes, or the whole file. Returns the number of bytes omitted, which are zeros with `keepsSize`. */
+export async function copyStart(
   from: string,
   to: string,
-  sizeBytes: number | undefined,
+  { sizeBytes, keepsSize }: { sizeBytes?: number | undefined; keepsSize?: boolean },
   { disk, signal }: Context,
 ): Promise<number> {
   using source = openFile(from);
@@ -176,6 +176,7 @@ async function copyStart(
       disk.write(fd, chunk, at);
       at += chunk.length;
     }
+    if (keepsSize && source.size > size) disk.truncate(fd, source.size);
   } finally {
     disk.close(fd);
   }

@@ -34,14 +34,14 @@ interface MemberOptions extends RecoveryOptions {
   shown?: ShownPart | undefined;
 }
 
-export interface MemberPlan extends Disposable {
-  plan: RecoveryPlan;
+/** A state that the planner has built, as a reader needs it. */
+export interface MemberRows {
+  plan: Pick<RecoveryPlan, 'revision' | 'replay'>;
   /** The rows of the plan. Their scans may leave out the records that are not shown. */
   rows: BackendView;
-  facts: InputFacts;
   /** The file under the rows of the plan. It is an empty database if the rows come from several places. */
   database: Database<Source>;
-  wal: EffectiveWal;
+  wal: EffectiveWal | undefined;
   /** The reasons why the state may be wrong or incomplete, or may not be the one that etcd serves. */
   damage: Finding[];
   /** Sentences on the parts that were not used, and on results that may differ from what the member served. */
@@ -50,6 +50,12 @@ export interface MemberPlan extends Disposable {
   notes: string[];
   /** Throws `backup.changing` if the files have changed since they were opened. */
   assertUnchanged(): void;
+}
+
+export interface MemberPlan extends MemberRows, Disposable {
+  plan: RecoveryPlan;
+  facts: InputFacts;
+  wal: EffectiveWal;
 }
 
 /** Names of the bases in messages. */
@@ -133,7 +139,11 @@ function narrowRows({ base, rows }: RecoveryPlan, facts: InputFacts): BackendVie
   return typeof shown === 'object' ? narrowView(rows, shown) : rows;
 }
 
-function openBaseFile({ base: { kind, path } }: RecoveryPlan, facts: InputFacts): Database<Source> {
+/** Returns the file under the rows of a plan. */
+export function openBaseFile(
+  { base: { kind, path } }: Pick<RecoveryPlan, 'base'>,
+  facts: InputFacts,
+): Database<Source> {
   if (kind === 'empty database' || kind === 'salvaged records') return emptyDatabase(path, '3.6');
   const { file, older } = facts.database(path);
   const source = kind === 'older meta page' ? older!.source : file;
@@ -193,8 +203,9 @@ function withoutRepeats(
   return warnings.filter((warning) => !repeats.has(warning));
 }
 
-function describeOutcomes(
-  { base, replay, rows }: RecoveryPlan,
+/** Returns a sentence for each kind of entry whose outcome depends on the release of etcd. */
+export function describeOutcomes(
+  { base, replay, rows }: Pick<RecoveryPlan, 'base' | 'replay' | 'rows'>,
   wal: EffectiveWal,
   { targetVersion }: RecoveryOptions,
 ): string[] {

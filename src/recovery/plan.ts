@@ -18,6 +18,7 @@ import { describeUnused, isEdited, type Origin } from '../store/schema/origin.ts
 import { schemaVersionOf } from '../store/schema/state.ts';
 import type { Version } from '../store/versions.ts';
 import { noSegments } from '../datadir/wal-reading.ts';
+import { SCHEDULED_KEY } from '../store/mvcc/marks.ts';
 import {
   type BaseCandidate,
   emptyBase,
@@ -144,6 +145,32 @@ export async function planRecovery(
       yield* disputed;
     },
   };
+}
+
+/** An undamaged base with the entries that follow it. */
+export interface HistoryPlan extends Pick<RecoveryPlan, 'rows' | 'revision' | 'replay'> {
+  base: RecoveryPlan['base'] & Pick<RecoveryBase, 'compactRevision'>;
+}
+
+/**
+ * Applies all entries that follow the best undamaged base, and keeps the records that their compactions would delete.
+ * Throws the damage of the inputs if there is no such base.
+ */
+export async function planHistory(
+  inputs: RecoveryInputs,
+  options: RecoveryOptions,
+  pacer: Pacer,
+): Promise<HistoryPlan> {
+  const planning = await startPlanning(inputs, options, pacer);
+  const attempt = await fromUndamaged({ ...planning, goal: EVERYTHING, keepsHistory: true });
+  const isExact = attempt && provableSource(attempt) && attempt.base.kind !== 'older meta page';
+  if (!isExact) throw planning.databases[0]?.damage ?? nothingLeft(planning);
+  const { base, rows, revision, replay } = attempt;
+  const scheduled = Buffer.from(SCHEDULED_KEY);
+  const mark = base.rows.get('meta', scheduled);
+  if (mark) rows.put('meta', scheduled, mark);
+  else rows.delete('meta', scheduled);
+  return { base: { ...base, index: base.point?.index }, rows, revision, replay };
 }
 
 type UsedInputs = Pick<RecoveryInputs, 'databases' | 'wals' | 'derived' | 'warnings'>;

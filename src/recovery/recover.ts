@@ -54,6 +54,7 @@ import {
   type KnownLosses,
 } from './recover-summary.ts';
 import { writeBackup, type WrittenBackup } from '../output/write-backup.ts';
+import { openRunningCopy } from '../output/running-copy.ts';
 
 /** A smaller file, such as the token of k3s, cannot hold a page of keys. */
 const STRAY_BYTES_MAX = 4096;
@@ -72,7 +73,7 @@ const LOST_CHUNK_SIZE = 1 << 16;
 
 /**
  * Recovers the newest state that the inputs allow. A loss is returned in the report, not thrown. The inputs are not
- * changed. Throws `recover.nothing` if they hold no data, and `lock.held` if etcd is running on one of them.
+ * changed. Throws `recover.nothing` if they hold no data, and `lock.held` if etcd runs on one and `until` is not set.
  */
 export async function recover(
   paths: readonly string[],
@@ -151,13 +152,17 @@ async function assertOfEtcd(path: string, { signal }: Context): Promise<void> {
 /** Throws if the input does not exist, or is a directory without a file of etcd. */
 async function openWithFiles(
   path: string,
-  { walDir }: RecoveryRequest,
+  { walDir, until }: RecoveryRequest,
   context: Context,
 ): Promise<OpenedInput> {
   const input = await openDamagedInput(path, { walDir, appliesWalToFile: true }, context);
   try {
-    listMemberFiles(input);
-    return input;
+    const { snapDir, databases } = listMemberFiles(input);
+    // An earlier point does not depend on the last writes, so the member may run.
+    if (!until || snapDir === undefined || databases.length === 0 || !input.isLocked()) return input;
+    const copy = await openRunningCopy(input, { hasDatabase: true });
+    input[Symbol.dispose]();
+    return copy;
   } catch (error) {
     using _ = input;
     throw error;

@@ -6,7 +6,7 @@
  */
 import { isThere } from '../base/fs/directory.ts';
 import type { Source } from '../base/fs/source.ts';
-import { argument, sh, type ShellText } from '../base/text/shell.ts';
+import { option, sh, type ShellText } from '../base/text/shell.ts';
 import { Pacer } from '../base/work/pacer.ts';
 import { withVerify } from '../check/advice.ts';
 import { checkTruncation } from '../check/database.ts';
@@ -24,7 +24,7 @@ import { BoltFile } from '../format/bolt/file.ts';
 import { checkMetas } from '../format/bolt/meta.ts';
 import { openConsistentCopy } from '../input/consistent-copy.ts';
 import type { Context } from '../context.ts';
-import { type InputOptions, openInput, type OpenedInput } from '../input/input.ts';
+import { inputDisplayName, type InputOptions, type OpenedInput, openInput } from '../input/input.ts';
 import { type InputPaths, recognise } from '../datadir/paths.ts';
 import type { BackendView } from '../store/backend/backend.ts';
 import {
@@ -44,10 +44,13 @@ import { decodeMark, FINISHED_KEY, SCHEDULED_KEY } from '../store/mvcc/marks.ts'
 import { EMPTY_STORE_REVISION, lastRecordRevision } from '../store/mvcc/newest-revision.ts';
 import { encodeRevision } from '../store/mvcc/record.ts';
 import { ORIGIN_KEY, originOf } from '../store/schema/origin.ts';
-import { type MemberPlan } from './member-state.ts';
+import type { MemberPlan, MemberRows } from './member-state.ts';
+import type { Span } from './past-search.ts';
+import type { Past } from './past.ts';
 import { LenientView } from '../replay/lenient-view.ts';
 import type { Until } from '../replay/until.ts';
 import type { ShownPart } from '../replay/shown-records.ts';
+import { disposableList } from '../base/closing.ts';
 
 export interface StateOptions extends Pick<InputOptions, 'takesNewest'> {
   /** The words that name `revision` in a hint. Defaults to `--rev`. */
@@ -61,6 +64,13 @@ export interface StateOptions extends Pick<InputOptions, 'takesNewest'> {
   revision?: number | undefined;
   /** Point to read at, instead of `revision`. */
   until?: Until | undefined;
+  /** A backup or a folder of backups, in which a compacted point is searched. A folder as the input is its own. */
+  backups?: string | undefined;
+  /**
+   * Reads the newest state with the history since a backup in `backups`: the one that holds `since`, or else the newest.
+   * Fails with `mvcc.compacted` unless the WAL reaches back to that backup.
+   */
+  history?: { since: Until | undefined } | undefined;
   /** Path of a Kubernetes EncryptionConfiguration. Values that it has a key for are decrypted. */
   encryptionConfig?: string | undefined;
   /** Whether to leave out the check of the SHA-256. Only a caller that also runs `verify` on the input sets it. */
@@ -90,11 +100,15 @@ export class State {
   readonly isPartial: boolean;
   /** The flags that a suggested command needs to read the same input, each with a leading space. */
   readonly inputFlags: ShellText;
+  /** The same without `--backups`, for a command that takes no point. */
+  readonly ownFlags: ShellText;
   readonly revision: number;
   /** Newest stored revision, even if an older one was requested. */
   readonly newestRevision: number;
   /** Compaction revision, or −1 if never compacted. */
   readonly compactRevision: number;
+  /** The backup on which the state was rebuilt, if the input has compacted it. */
+  readonly base: Past['base'];
   /** Number of WAL entries applied on top of the database. */
   readonly appliedFromLog: number;
   /**
@@ -125,9 +139,11 @@ export class State {
     this.isLive = fields.isLive;
     this.isPartial = fields.isPartial;
     this.inputFlags = fields.inputFlags;
+    this.ownFlags = fields.ownFlags;
     this.revision = fields.revision;
     this.newestRevision = fields.newestRevision;
     this.compactRevision = fields.compactRevision;
+    this.base = fields.base;
     this.appliedFromLog = fields.appliedFromLog;
     this.report = fields.report;
     this.firstDamage = fields.firstDamage;
@@ -167,7 +183,10 @@ export async function readState<T>(
   read: (state: State) => Promise<T>,
 ): Promise<T> {
   using input = await openInput(path, options, context);
-  return await input.withDisplayPaths(readOpenedState(input, options, read));
+  const isFolder = options.backups === undefined && input.name !== inputDisplayName(path);
+  const backups = isFolder ? path : options.backups;
+  const reading = readOpenedState(input, { ...options, backups, isFolder }, read);
+  return await (backups === undefined ? input : context.names).withDisplayPaths(reading);
 }
 
 /**
@@ -176,11 +195,12 @@ export async function readState<T>(
  */
 export async function readOpenedState<T>(
   input: OpenedInput,
-  { isWalIgnored, ...options }: StateOptions & { isWalIgnored?: boolean },
+  { isWalIgnored, isFolder, ...options }: StateOptions & { isWalIgnored?: boolean; isFolder?: boolean },
   read: (state: State) => Promise<T>,
 ): Promise<T> {
   const { damage, context } = input;
-  const report = input.withDisplayPaths(options.report);
+  const { backups, history } = options;
+  const report = (backups === undefined ? input : context.names).withDisplayPaths(options.report);
   const files = isWalIgnored ? recognise(input.files.database) : input.files;
   const path = isWalIgnored ? input.withDisplayPaths(files.database) : input.name;
   const isLive = input.isLocked();
@@ -190,35 +210,62 @@ export async function readOpenedState<T>(
   const member =
     files.walDir !== undefined && !isLive ? await tryMember(input, options, findings) : undefined;
   using opened = member ?? withoutWal(copy ?? openDatabase(files.database));
-  const { database } = opened;
   // The planner has checked the SHA-256 of a member's database.
-  using digest = options.isVerified || member ? undefined : new DigestCheck(database);
+  using digest = options.isVerified || member ? undefined : new DigestCheck(opened.database);
+  using pasts = disposableList<Past>();
+  // Without a copy, the database of a running member is not read if a backup and its WAL can replace it.
+  const isBypassed = isLive && !copy && backups !== undefined && files.walDir !== undefined;
+  const assertSourcesUnchanged = (): void => {
+    for (const source of isBypassed ? pasts : [opened, ...pasts]) source.assertUnchanged();
+  };
   const checkDigest = async (): Promise<void> => {
     await digest?.report((finding) => {
-      opened.assertUnchanged();
+      assertSourcesUnchanged();
       findings.add(finding);
     }, context.signal);
   };
   const settle = (): void => {
-    opened.assertUnchanged();
+    assertSourcesUnchanged();
     findings.release(report);
   };
   try {
-    const state = await openState(
-      {
-        path,
-        input: files,
-        databaseName: input.withDisplayPaths(files.database),
-        database,
-        member,
-        isLive,
-        settle,
-        checkDigest,
-      },
-      options,
-      findings,
-      context,
-    );
+    const opening = {
+      path,
+      input: files,
+      databaseName: input.withDisplayPaths(files.database),
+      isLive,
+      settle,
+      checkDigest,
+      isFolder,
+    };
+    const own = isBypassed ? undefined : readNewest(member ?? opened.database, path, findings);
+    const open = (newest: Newest, past?: Past): Promise<State> =>
+      openState({ ...opening, newest, past }, options, findings, context);
+    const isSearched = (error: unknown): boolean =>
+      backups !== undefined &&
+      error instanceof ToolError &&
+      PAST_CODES.includes(error.code) &&
+      own!.compactRevision > 0;
+    let state: State | undefined;
+    if (own && !history)
+      state = await open(own).catch((error: unknown) =>
+        isSearched(error) ? undefined : Promise.reject(error),
+      );
+    if (!state) {
+      const { findPast } = await import('./past.ts');
+      const { pointOf } = await import('../replay/until.ts');
+      const until = history ? history.since : pointOf(options);
+      const isMember = files.walDir !== undefined;
+      const request = {
+        backups: backups!,
+        until,
+        isFolder,
+        isWhole: history !== undefined,
+        own: own && { ...own, isMember },
+      };
+      const past = pasts[pasts.push(await findPast(input, request)) - 1]!;
+      state = await open(readNewest(past, path, findings), past);
+    }
     damage.forEach(findings.add);
     const result = await read(state);
     await checkDigest();
@@ -226,13 +273,16 @@ export async function readOpenedState<T>(
     return result;
   } catch (error) {
     if (!(error instanceof ToolError) || error.code === 'interrupted') throw error;
-    opened.assertUnchanged();
+    assertSourcesUnchanged();
     damage.forEach(findings.add);
     await checkDigest();
     findings.release(report);
     throw findings.first ? inDamaged(error, path) : error;
   }
 }
+
+/** The errors for a point that a compaction may have removed. */
+const PAST_CODES: readonly ErrorCode[] = ['mvcc.compacted', 'recover.until'];
 
 /** Returns whether the input is a backup. Another reader may lock one, and a copy would lack the SHA-256. */
 function hasDigest({ kind, database: path }: InputPaths): boolean {
@@ -244,7 +294,7 @@ function hasDigest({ kind, database: path }: InputPaths): boolean {
 /** Plans the state of a stopped member. If it has a database but no state, reports the reason to `damage` and returns undefined. */
 async function tryMember(
   input: OpenedInput,
-  { shown, until }: StateOptions,
+  { shown, until, backups }: StateOptions,
   damage: Damage,
 ): Promise<MemberPlan | undefined> {
   // A single file needs no planner, so it is loaded only here.
@@ -254,7 +304,7 @@ async function tryMember(
     // The search for a point reads other keys too.
     return await planMember(
       [input],
-      { shown: until ? undefined : shown },
+      { shown: until || backups !== undefined ? undefined : shown },
       new Pacer({ signal, progress: progress?.(`reading ${input.name}`, { isPreparation: true }) }),
     );
   } catch (error) {
@@ -320,33 +370,49 @@ class Damage {
   }
 }
 
-type Opening = Pick<
-  State,
-  'path' | 'input' | 'databaseName' | 'database' | 'isLive' | 'settle' | 'checkDigest'
-> & {
-  member: MemberPlan | undefined;
-};
+/** The newest rows of an input, or of its rebuilt history. */
+interface Newest extends Span {
+  database: Database<Source>;
+  appliedCount: number;
+}
 
-async function openState(
-  { path, input, databaseName, database, member, isLive, settle, checkDigest }: Opening,
-  { revision: asked = 0, revisionFlag = '--rev', until, encryptionConfig, walDir }: StateOptions,
-  damage: Damage,
-  context: Context,
-): Promise<State> {
-  const stored = member ? readMemberRows(member, path, damage) : readFileRows(database, damage);
-  const rows =
-    encryptionConfig === undefined
-      ? stored
-      : (await import('../replay/decrypted-view.ts')).decryptedView(stored, encryptionConfig, damage.add);
+function readNewest(source: MemberRows | Database<Source>, path: string, damage: Damage): Newest {
+  const [member, database] = 'plan' in source ? [source, source.database] : [undefined, source];
+  const rows = member ? readMemberRows(member, path, damage) : readFileRows(database, damage);
   const compactRevision = Math.max(
     ...[SCHEDULED_KEY, FINISHED_KEY].map((key) => readMark(rows, key, damage)),
   );
-  const current = Math.max(
+  const revision = Math.max(
     member?.plan.revision ??
       lastRecordRevision(new BoltFile(database.source, { report: damage.add, isReread: true })),
     compactRevision,
     EMPTY_STORE_REVISION,
   );
+  const { from = 0, to = 0 } = member?.plan.replay ?? {};
+  return { rows, revision, compactRevision, wal: member?.wal, database, appliedCount: to - from };
+}
+
+type Opening = Pick<State, 'path' | 'input' | 'databaseName' | 'isLive' | 'settle' | 'checkDigest'> & {
+  newest: Newest;
+  /** Set if `newest` comes from a backup. */
+  past: Past | undefined;
+  /** Whether the input was chosen from a folder of backups. */
+  isFolder: boolean | undefined;
+};
+
+async function openState(
+  { input, isLive, settle, checkDigest, newest, past, isFolder, ...names }: Opening,
+  { revision: asked = 0, revisionFlag = '--rev', until, backups, encryptionConfig, walDir }: StateOptions,
+  damage: Damage,
+  context: Context,
+): Promise<State> {
+  const { rows: stored, revision: current, compactRevision, database, wal } = newest;
+  const basePath = past?.base?.path;
+  const path = (isFolder ? basePath : undefined) ?? names.path;
+  const rows =
+    encryptionConfig === undefined
+      ? stored
+      : (await import('../replay/decrypted-view.ts')).decryptedView(stored, encryptionConfig, damage.add);
   const origin =
     stored.get('meta', Buffer.from(ORIGIN_KEY)) &&
     originOf(
@@ -356,42 +422,49 @@ async function openState(
   const isPartial = origin?.isLossy === true;
   if (isPartial) context.notice?.(`${path} comes from a partial recovery, so keys may be missing or old`);
   if (origin?.isNewer) context.notice?.(`${path} is in doubt: ${origin.doubt}`);
-  const inputFlags = sh`${context.inputFlags ?? ''}${walDir === undefined ? '' : sh` --wal-dir ${argument(walDir)}`}`;
+  const flag = (name: string, value: string | undefined): ShellText =>
+    value === undefined ? sh`` : sh` ${option(name, value)}`;
+  const ownFlags = sh`${context.inputFlags ?? ''}${flag('wal-dir', walDir)}`;
+  // With the backup that was chosen, a command for the same state needs no search.
+  const inputFlags = sh`${ownFlags}${flag('backups', isFolder ? undefined : (basePath ?? backups))}`;
   const pacer = new Pacer({ signal: context.signal });
   const point =
     until &&
-    (await (
-      await import('../replay/until.ts')
-    ).resolveInMember(
-      until,
-      { rows: stored, revision: current, compactRevision, pacer },
-      { wal: member?.wal, path: isLive ? 'STOPPED-MEMBER' : path, inputFlags },
-    ));
+    (past?.point ??
+      (await (
+        await import('../replay/until.ts')
+      ).resolveInMember(
+        until,
+        { rows: stored, revision: current, compactRevision, pacer },
+        { wal, path, inputFlags },
+      )));
+  if (past) context.notice?.(`reading the earlier history from ${past.origin}`, 'routine');
   if (point && !('revision' in until)) context.notice?.(`reading at ${point.message}`, 'routine');
   const revision = point?.revision ?? asked;
   assertHeldRevision(revision, {
     current,
     compactRevision,
     flag: until ? '--until' : revisionFlag,
-    input: isLive ? undefined : path,
+    input: path,
     inputFlags,
   });
-  const replay = member?.plan.replay;
   const isPast = revision !== 0 && revision < current;
   return new State({
     path,
     input,
-    databaseName,
+    databaseName: basePath ?? names.databaseName,
     database,
     rows: isPast ? new AtRevision(rows, revision) : rows,
     newestRows: rows,
     isLive,
     isPartial,
     inputFlags,
+    ownFlags,
     revision: isPast ? revision : current,
     newestRevision: current,
     compactRevision,
-    appliedFromLog: replay ? replay.to - replay.from : 0,
+    base: past?.base,
+    appliedFromLog: newest.appliedCount,
     report: damage.add,
     firstDamage: () => damage.first,
     settle,
@@ -420,7 +493,7 @@ function readFileRows(database: Database<Source>, { add }: Damage): BackendView 
 }
 
 function readMemberRows(
-  { rows, damage, warnings, notes }: MemberPlan,
+  { rows, damage, warnings, notes }: MemberRows,
   file: string,
   { add }: Damage,
 ): BackendView {

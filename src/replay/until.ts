@@ -16,6 +16,15 @@ import { rebuildRecords } from './rebuild/records.ts';
 /** A point in the history: a revision, a WAL entry, the moment before a key was deleted, or a time. */
 export type Until = { revision: number } | { index: number } | { deletedKey: string } | { timeMs: number };
 
+/** Returns the point of `--until` or of `--rev`, if there is one. */
+export const pointOf = ({
+  until,
+  revision,
+}: {
+  until?: Until | undefined;
+  revision?: number | undefined;
+}): Until | undefined => until ?? (revision ? { revision } : undefined);
+
 /** A state, and the WAL entries that led to it. */
 export interface UntilSubject {
   rows: BackendView;
@@ -34,6 +43,8 @@ export interface ResolvedUntil {
   revision: number;
   /** Explanation for the operator, including the uncertainty of a time. */
   message: string;
+  /** Set if the time lies after the last dated revision. */
+  isOpenEnded?: boolean;
 }
 
 /** Returns the revision, which may be compacted or in the future. Throws `recover.until` if it cannot be found. */
@@ -57,8 +68,7 @@ export async function resolveInMember(
   state: Pick<UntilSubject, 'rows' | 'revision' | 'compactRevision' | 'pacer'>,
   { wal, path, inputFlags = sh`` }: { wal: EffectiveWal | undefined; path: string; inputFlags?: ShellText },
 ): Promise<ResolvedUntil> {
-  const stored = state.rows.get('meta', Buffer.from('consistent_index'));
-  const index = stored ? indexOf(stored, 'consistent_index') : 0;
+  const index = consistentIndexOf(state.rows);
   const entries = (): Iterable<WalEntry> => wal?.entries({ after: 0, upTo: index }) ?? [];
   const isFromStart = wal !== undefined && wal.whyIncomplete === undefined;
   // The records that a compaction has left show neither the revision of a time, nor where a deletion began.
@@ -90,6 +100,11 @@ export async function resolveInMember(
     `${searched ? 'the state of' : 'revision'} ${wanted} was compacted: the oldest available is ${state.compactRevision}`,
     { hint: step(source, commandFor(wanted)) },
   );
+}
+
+export function consistentIndexOf(rows: BackendView): number {
+  const stored = rows.get('meta', Buffer.from('consistent_index'));
+  return stored ? indexOf(stored, 'consistent_index') : 0;
 }
 
 const RECOVER_HINT = 'run etcdkit recover on the directory with the same --until, and read the result';
@@ -179,7 +194,8 @@ async function atTime(timeMs: number, { rows, revision, pacer }: UntilSubject): 
   if (!after) {
     const rest = `uncertain: revisions after ${before.revision} hold no time, and may be later than ${timeText(timeMs)}`;
     const uncertainty = before.revision < revision ? rest : "uncertain by the skew of the cluster's clocks";
-    return { revision, message: `revision ${revision}, the newest; ${dated(before)} (${uncertainty})` };
+    const message = `revision ${revision}, the newest; ${dated(before)} (${uncertainty})`;
+    return { revision, message, isOpenEnded: true };
   }
   const seconds = Math.ceil((after.timeMs - before.timeMs) / 1000);
   const uncertainty = `uncertain by ${seconds} s and the skew of the cluster's clocks`;

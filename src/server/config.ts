@@ -33,6 +33,8 @@ export type Target =
       revision: number | undefined;
       /** Point to serve, instead of `revision`. */
       until?: Until | undefined;
+      /** A backup or a folder of backups, from which a compacted point is rebuilt. */
+      backups?: string | undefined;
       /** Secret keys of age, if the input is encrypted. */
       identities?: Context['identities'];
       /** Longest silence of an S3 server in milliseconds. */

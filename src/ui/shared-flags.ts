@@ -76,6 +76,10 @@ export const SHARED_FLAGS = {
     also: ['number', 'Date'],
     text: 'Stop at a revision, index:N, before-delete:KEY, or a time such as "1h ago"',
   },
+  backups: {
+    kind: 'text',
+    text: 'If that point is compacted, rebuild it from this backup or folder, and from the WAL',
+  },
   'keep-tail': { kind: 'boolean', text: 'Apply WAL entries that are not known to be committed' },
   'accept-loss': { kind: 'boolean', text: 'Restore what is left of a damaged input, even if data is lost' },
   'skip-hash-check': { kind: 'boolean', text: 'Accept a file whose SHA-256 is missing or wrong' },

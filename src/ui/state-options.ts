@@ -3,7 +3,7 @@ import type { Context } from '../context.ts';
 import { throwDamage } from '../errors.ts';
 import { readState, type State, type StateOptions } from '../recovery/state.ts';
 import type { DamageOptions, RunOptions } from './options.ts';
-import { readUntil } from './until.ts';
+import { assertPointFor, readUntil } from './until.ts';
 
 /** The options of the functions that read keys. */
 export interface KeyReadOptions extends RunOptions, DamageOptions {
@@ -11,12 +11,14 @@ export interface KeyReadOptions extends RunOptions, DamageOptions {
   walDir?: string | undefined;
 }
 
-/** The options that select an earlier state. They exclude each other. */
+/** The options that select an earlier state. `rev` and `until` exclude each other. */
 export interface RevisionOptions {
   /** Revision to read at. 0 is the latest. */
   rev?: number | undefined;
   /** Point to read at: a revision, `index:N`, `before-delete:KEY` or a time. */
   until?: string | number | Date | undefined;
+  /** A backup, a folder or an `s3://` prefix. A compacted point is rebuilt from it, and from the WAL of the input. */
+  backups?: string | undefined;
 }
 
 /** The option of the functions that decode Kubernetes objects. */
@@ -34,14 +36,16 @@ export async function readInput<T>(
   context: Context,
   read: (state: State) => Promise<T>,
 ): Promise<T> {
+  assertPointFor(options);
   return await readState(path, { ...toStateOptions(options, context), shown }, context, read);
 }
 
 export function toStateOptions(options: InputOptions, { notice }: Context): StateOptions {
-  const { rev, walDir, encryptionConfig, onFinding = throwDamage } = options;
+  const { rev, backups, walDir, encryptionConfig, onFinding = throwDamage } = options;
   return {
     revision: rev,
     until: readUntil(options, notice),
+    backups,
     walDir,
     encryptionConfig,
     report: onFinding,

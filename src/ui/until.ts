@@ -2,7 +2,8 @@
 import type { Context } from '../context.ts';
 import { parseUntil } from '../replay/until-text.ts';
 import type { Until } from '../replay/until.ts';
-import { contradiction } from './flags.ts';
+import { UsageError } from '../errors.ts';
+import { contradiction, flagText } from './flags.ts';
 
 /** Returns undefined if the flag is absent. Throws `usage` for an invalid value, or if `--rev` is set too. */
 export function readUntil(
@@ -12,4 +13,19 @@ export function readUntil(
   if (until === undefined) return undefined;
   if (rev !== 0) throw contradiction('until', 'rev');
   return parseUntil(until instanceof Date ? until.toISOString() : String(until), notice);
+}
+
+/** Throws `usage` for `--backups` without a point. */
+export function assertPointFor({
+  backups,
+  until,
+  rev,
+}: {
+  backups?: unknown;
+  until?: unknown;
+  rev?: unknown;
+}): void {
+  if (backups === undefined || (backups !== '' && (until !== undefined || rev))) return;
+  const problem = backups === '' ? 'is empty' : `needs a point, such as ${flagText('until')} "1h ago"`;
+  throw new UsageError('usage', `${flagText('backups')} ${problem}`);
 }

@@ -11,6 +11,7 @@ const FLAGS = {
   under: SHARED_FLAGS.under,
   namespace: SHARED_FLAGS.namespace,
   until: { ...SHARED_FLAGS.until, text: 'Read <before> at a revision, index:N, before-delete:KEY or a time' },
+  backups: SHARED_FLAGS.backups,
   'encryption-config': SHARED_FLAGS['encryption-config'],
   'ignore-lease': { kind: 'boolean', text: 'Treat keys that differ only in their lease as equal' },
   all: { kind: 'boolean', isCommandOnly: true, text: 'List every changed key, however many there are' },

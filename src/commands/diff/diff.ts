@@ -11,11 +11,15 @@ import type { ItemOptions, DamageOptions, RunOptions } from '../../ui/options.ts
 import type { KeySelectionOptions } from '../../inspect/keys/selection.ts';
 import { type DecryptionOptions, toStateOptions } from '../../ui/state-options.ts';
 import type { DiffAuthChange } from '../../inspect/diff/auth.ts';
+import { assertPointFor } from '../../ui/until.ts';
+import { parseSide } from '../../inspect/diff/side-name.ts';
 
 /** The options of `diff`. */
 export interface DiffOptions extends RunOptions, DamageOptions, DecryptionOptions, KeySelectionOptions {
   /** Point at which the first input is read: a revision, `index:N`, `before-delete:KEY` or a time. */
   until?: string | number | Date | undefined;
+  /** A backup, a folder or an `s3://` prefix. A compacted point is rebuilt from it, and from the WAL of the input. */
+  backups?: string | undefined;
   /** Treats keys that differ only in their lease as equal. */
   ignoreLease?: boolean | undefined;
   /** Reports the differences within each changed value. */
@@ -38,6 +42,7 @@ export async function diff(
   options: DiffListing,
   context: Context,
 ): Promise<DiffReport> {
+  assertPointFor({ ...options, rev: parseSide(before).revision || parseSide(after).revision });
   const state = toStateOptions(options, context);
   const [first = state.report, second = state.report] = options.printer?.findingSinks ?? [];
   const sides = {

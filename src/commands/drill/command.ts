@@ -29,6 +29,7 @@ const FLAGS = {
     text: 'Fail unless this file of the API server decrypts every live object',
   },
   until: SHARED_FLAGS.until,
+  backups: SHARED_FLAGS.backups,
   'target-version': SHARED_FLAGS['target-version'],
   'keep-tail': SHARED_FLAGS['keep-tail'],
   'accept-loss': SHARED_FLAGS['accept-loss'],

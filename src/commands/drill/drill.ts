@@ -40,6 +40,7 @@ import type { RunOptions, Warned } from '../../ui/options.ts';
 import { readUntil } from '../../ui/until.ts';
 import type { RestoreOptions } from '../restore/request.ts';
 import { restoreCommand } from '../restore/command.ts';
+import { choosePointSources } from '../../recovery/point-sources.ts';
 import { listDrillLimits } from './limits.ts';
 
 const DIGEST_NOTES: Partial<Record<string, string>> = {
@@ -56,7 +57,10 @@ const QUOTA_BYTES_MIN = 2 * 2 ** 30;
 export interface DrillOptions
   extends
     RunOptions,
-    Pick<RestoreOptions, 'until' | 'keepTail' | 'acceptLoss' | 'skipHashCheck' | 'targetVersion'> {
+    Pick<
+      RestoreOptions,
+      'until' | 'backups' | 'keepTail' | 'acceptLoss' | 'skipHashCheck' | 'targetVersion'
+    > {
   /** Path of an etcd program. Defaults to the bundled server. */
   etcd?: string | undefined;
   /** Keeps the restored data directory at this path, which must not exist. Its authentication is off. */
@@ -136,7 +140,9 @@ export async function drill(operand: string, options: DrillOptions, context: Con
     assertOutside(output, operand);
   }
   using socket = makeDrillSocket();
-  const backup = await chooseBackup(operand, options, context);
+  const [source] =
+    options.backups === undefined ? await choosePointSources(operand, { until }, context) : [operand];
+  const backup = await chooseBackup(source, options, context);
   const { path } = backup;
   const scratch = output === undefined ? new ScratchDirectory(path) : undefined;
   using _ = onDispose(() => scratch?.remove());

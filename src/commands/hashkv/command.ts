@@ -1,5 +1,6 @@
 /** The `hashkv` command. */
 import { defineOperation } from '../../ui/operation.ts';
+import { SHARED_FLAGS } from '../../ui/shared-flags.ts';
 
 export const hashkvCommand = defineOperation({
   name: 'hashkv',
@@ -9,6 +10,7 @@ export const hashkvCommand = defineOperation({
   operands: { usage: '<file>', min: 1, max: 1, upstream: 'cobra' },
   flags: {
     rev: { kind: 'integer', min: 0, default: '0', text: 'Hash up to this revision; 0 is the latest' },
+    backups: SHARED_FLAGS.backups,
   },
   examples: [
     ['hashkv backup.db', 'hash a backup at its latest revision'],

@@ -18,6 +18,8 @@ import type { DamageOptions, RunOptions } from '../../ui/options.ts';
 export interface HashkvOptions extends RunOptions, DamageOptions {
   /** Revision to hash. Defaults to 0, which is the latest. */
   rev?: number | undefined;
+  /** A backup, a folder or an `s3://` prefix. A compacted point is rebuilt from it, and from the WAL of the input. */
+  backups?: string | undefined;
 }
 
 /** The result of `hashkv`. Its names are those of etcdutl. */
@@ -35,6 +37,7 @@ export interface HashkvResult {
  * entries in its WAL.
  */
 export async function hashkv(path: string, options: HashkvOptions, context: Context): Promise<HashkvResult> {
+  if (options.backups !== undefined) return await hashRebuilt(path, options, context);
   using input = await openInput(path, {}, context);
   input.assertSound();
   const { walDir } = input.files;
@@ -42,6 +45,15 @@ export async function hashkv(path: string, options: HashkvOptions, context: Cont
     context.notice?.(`${input.name} has no WAL, so its last writes may be missing`);
   const hasStoppedWal = walDir !== undefined && isThere(walDir) && !input.isLocked();
   return await (hasStoppedWal ? hashMember : hashDatabase)(input, options);
+}
+
+/** If the revision is compacted in the input, the hash and `compactRevision` are those of the backup's compaction. */
+async function hashRebuilt(path: string, options: HashkvOptions, context: Context): Promise<HashkvResult> {
+  const { readInput } = await import('../../ui/state-options.ts');
+  return await readInput(path, options, context, ({ newestRows, revision }) => {
+    const pacer = new Pacer({ signal: context.signal, progress: context.progress?.('hashing') });
+    return hashKv(new GatheredLeaves(newestRows, { name: path, buckets: BUCKETS }), { revision, pacer });
+  });
 }
 
 async function hashMember(input: OpenedInput, { rev = 0 }: HashkvOptions): Promise<HashkvResult> {

@@ -2,6 +2,7 @@
 import { argument, sh, type ShellText } from '../../base/text/shell.ts';
 import { type Deletion, findDeletion } from '../../replay/deletion.ts';
 import type { KubeObjects } from '../../inspect/kube/objects.ts';
+import { findBackupsOfMember } from '../../host/member-backups.ts';
 import type { KubeOptions } from './input.ts';
 import { decodingFlags, type Selection } from './selection.ts';
 
@@ -32,8 +33,15 @@ export function deletedCommand(
   selection: Selection,
   options: KubeOptions & { isCompacted: boolean },
 ): ShellText {
-  const inputs = [options.isCompacted ? OLDER_BACKUP : [], argument(state.path)];
-  return sh`etcdkit k8s deleted ${[inputs, selection.toWords(), decodingFlags(options)]}${state.inputFlags}`;
+  const isRebuilt = state.base !== undefined && state.base.path !== state.path && !options.isCompacted;
+  const older = isRebuilt ? argument(state.base.path) : options.isCompacted ? olderBackups(state.path) : [];
+  const words = [older, argument(state.path), selection.toWords(), decodingFlags(options)];
+  return sh`etcdkit k8s deleted ${words}${state.ownFlags}`;
+}
+
+function olderBackups(path: string): ShellText {
+  const folder = findBackupsOfMember(path);
+  return folder === undefined ? OLDER_BACKUP : sh`${argument(folder)}`;
 }
 
 export async function findDeletions(

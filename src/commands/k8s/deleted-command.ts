@@ -29,14 +29,15 @@ export const k8sDeletedCommand = defineOperation({
   name: 'k8s deleted',
   summary: 'List deleted Kubernetes objects, and the command that brings them back',
   detail: [
-    'With two inputs, lists what the older one has and the newer one lacks. The newer one may be the directory of a running member, and is the same as --missing-from.',
+    'With a backup or a folder of backups, and then the directory of a member, lists the deletions since the backup. The member may be running. Its WAL has the time of each deletion, and the last version of each object. Deletions of generated objects alone are listed only if their kind is named.',
+    'If no WAL reaches back to the older input, lists what that one has and the newer one lacks. The newer one is the same as --missing-from.',
     'With one input, lists the deletions since its last compaction, with their times. The API server compacts every five minutes. A time with ~ is that of a write nearby.',
     `${SELECTION_HELP} Events and leases are listed only if they are named.`,
   ],
   operands: { usage: '[older] <file|dir> [kind] [name]', min: 1, max: 4, upstream: 'own' },
   flags: FLAGS,
   examples: [
-    ['k8s deleted yesterday.db /var/lib/etcd', 'find what was deleted since a backup'],
+    ['k8s deleted /var/backups/etcd /var/lib/etcd', 'find what was deleted since the last backup'],
     ['k8s deleted yesterday.db today.db secret db-credentials -n shop', 'get the command for one secret'],
     ['k8s deleted /var/lib/etcd --since 1h', 'find what was deleted in the last minutes'],
     ['k8s deleted backup.db secrets -n shop --verbose', 'list the deleted secrets of a namespace'],
@@ -60,8 +61,8 @@ export const k8sDeletedCommand = defineOperation({
 });
 
 /**
- * Returns the deletions since the last compaction, grouped into incidents. With `missingFrom`, returns the objects that
- * this newer input lacks. Throws like `k8sGet`.
+ * Returns the deletions since the last compaction, grouped into incidents. With `missingFrom`, returns those since
+ * the first input. Throws like `k8sGet`.
  */
 export const k8sDeleted = k8sDeletedCommand.call;
 

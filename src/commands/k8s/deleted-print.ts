@@ -21,20 +21,28 @@ export function deletedText(
   report: K8sDeletedResult,
   { isVerbose, isFiltered }: { isVerbose: boolean; isFiltered: boolean },
 ): string {
-  const { path, incidents, missingFrom } = report;
+  const { path, incidents } = report;
   if (incidents.length === 0)
     return wrapped('', describeNone(report, isFiltered), 2) + compactionLines(report);
   const allRows = incidents.flatMap((incident) => listRows(incident, isVerbose));
-  const rows = allRows.map((row) => row.filter(({ column }) => missingFrom === null || column !== 'time'));
+  const rows = allRows.map((row) => row.filter(({ column }) => hasTimes(report) || column !== 'time'));
   const table = new Columns(rows);
   return [
     headLine(path, summarize(report)),
     table.head(),
     ...rows.map((row) => table.row(row)),
     commandLines(report, isVerbose),
+    hasTimes(report)
+      ? ''
+      : stepLines(
+          `Each object is only as new as ${path}, because no WAL of ${report.missingFrom} reaches back to it`,
+        ),
     compactionLines(report),
   ].join('');
 }
+
+const hasTimes = ({ missingFrom, continuous }: K8sDeletedResult): boolean =>
+  missingFrom === null || continuous;
 
 const sinceText = ({ sinceAt }: K8sDeletedResult): string =>
   sinceAt === null ? '' : ` since ${secondText(sinceAt)}`;
@@ -42,6 +50,8 @@ const sinceText = ({ sinceAt }: K8sDeletedResult): string =>
 function describeNone(report: K8sDeletedResult, isFiltered: boolean): string {
   const { path, missingFrom, newestAt, next } = report;
   const matching = isFiltered ? 'matching ' : '';
+  if (missingFrom !== null && report.continuous)
+    return `${missingFrom} shows no ${matching}deletion${sinceText(report) || ` since ${path}`}`;
   if (missingFrom !== null) return `${path} has no ${matching}object that ${missingFrom} lacks`;
   const end = newestAt === null ? '' : `; its last dated write is of ${secondText(newestAt)}`;
   return `${path} shows no ${matching}deletion${next.length > 0 ? ' since its last compaction' : sinceText(report)}${end}`;
@@ -50,13 +60,15 @@ function describeNone(report: K8sDeletedResult, isFiltered: boolean): string {
 function summarize(report: K8sDeletedResult): string {
   const { incidents, missingFrom, newestAt, sinceAt } = report;
   const all = incidents.flatMap(({ objects }) => objects);
-  const listed = missingFrom === null ? all : all.filter(({ existsAgain }) => !existsAgain);
+  const listed = hasTimes(report) ? all : all.filter(({ existsAgain }) => !existsAgain);
   const names = [...new Set(listed.filter(({ kind }) => kind === 'Namespace').map(({ name }) => name))];
   const among =
     names.length === 0
       ? ''
       : `, with the ${names.length > 1 ? 'namespaces' : 'namespace'} ${joinWithAnd(names)}`;
   const count = plural(listed.length, 'object');
+  if (missingFrom !== null && report.continuous)
+    return `${count} deleted in ${missingFrom}${sinceText(report) || ' since then'}${among}`;
   if (missingFrom !== null) return `${count} that ${missingFrom} lacks${among}`;
   // Without a later dated write, a deletion can have any later time.
   const [newestMs, sinceMs] = [newestAt, sinceAt].map((time) => (time === null ? 0 : Date.parse(time)));
@@ -87,20 +99,17 @@ export function compactionLines({ compactRevision, oldestAt, next }: K8sDeletedR
   if (next.length === 0) return '';
   const time = oldestAt === null ? '' : `, about ${secondText(oldestAt)}`;
   const text = `The history is compacted up to revision ${compactRevision}${time}. Read what was deleted before that from an older backup`;
-  return (
-    stepLines(text, next[0]) +
-    stepLines('For an object that is in no backup, see "etcdkit runbook deleted-namespace"')
-  );
+  return stepLines(text, next[0]);
 }
 
 /** Returns the incidents whose command is printed, in the order in which to run them. */
-function selectShown({ incidents, missingFrom }: K8sDeletedResult, isVerbose: boolean): Incident[] {
-  const restorable = incidents.filter(({ command }) => command !== null);
+function selectShown(report: K8sDeletedResult, isVerbose: boolean): Incident[] {
+  const restorable = report.incidents.filter(({ command }) => command !== null);
   // Objects can be applied only after their namespace and their definition.
   const namespaces = restorable.filter(({ wholeNamespace }) => wholeNamespace);
   const clusterWide = restorable.filter(({ namespace }) => namespace === null);
   const others = restorable.filter(({ wholeNamespace, namespace }) => !wholeNamespace && namespace !== null);
-  const hiddenCount = isVerbose || missingFrom !== null ? 0 : others.length - SHOWN_COMMANDS;
+  const hiddenCount = isVerbose || !hasTimes(report) ? 0 : others.length - SHOWN_COMMANDS;
   // An uninstall deletes objects just before their namespace, and the command for the namespace lacks them.
   const isUninstall = ({ namespace }: Incident): boolean =>
     namespaces.some((whole) => whole.namespace === namespace);
@@ -111,18 +120,14 @@ function selectShown({ incidents, missingFrom }: K8sDeletedResult, isVerbose: bo
   ];
 }
 
-function describeIncident(
-  incident: Incident,
-  shown: readonly Incident[],
-  { missingFrom }: K8sDeletedResult,
-): string {
+function describeIncident(incident: Incident, shown: readonly Incident[], report: K8sDeletedResult): string {
   const { namespace, wholeNamespace, definition, objects, revision } = incident;
   const first = objects[0]!;
   if (definition !== null)
     return `the definition ${definition}${objects.length > 1 ? ' with its objects' : ''}`;
   if (!wholeNamespace) {
     const place = namespace === null ? 'outside of namespaces' : `in ${namespace}`;
-    if (missingFrom !== null) return `what is missing ${place}`;
+    if (!hasTimes(report)) return `what is missing ${place}`;
     return `what was deleted ${place} ${first.deletedAt === null ? `after revision ${revision}` : `since ${timeText(first)}`}`;
   }
   const siblings = shown.filter((other) => other !== incident && other.namespace === namespace);

@@ -2,11 +2,14 @@
 import { partitionPoint } from '../../base/bytes/order.ts';
 import { argument, option, sh, type ShellText } from '../../base/text/shell.ts';
 import type { Context } from '../../context.ts';
-import { UsageError } from '../../errors.ts';
+import { ToolError, UsageError } from '../../errors.ts';
 import type { DatedRevision } from '../../check/kube-clock.ts';
 import { parseSince } from '../../replay/until-text.ts';
 import { flagText } from '../../ui/flags.ts';
 import type { Warned } from '../../ui/options.ts';
+import { openInput, sharingInputs } from '../../input/input.ts';
+import { isThere } from '../../base/fs/directory.ts';
+import type { State } from '../../recovery/state.ts';
 import { deletedCommand } from './absence.ts';
 import { readCatalog } from './catalog.ts';
 import { type DeletionQuery, listDeleted, listMissing, toTimeText } from './deletions.ts';
@@ -31,8 +34,10 @@ export interface K8sDeletedOptions extends SelectionOptions, MissingOptions {
 export interface K8sDeletedResult extends Warned {
   /** The input. For a folder, this is its newest backup. */
   path: string;
-  /** The newer input, if there are two. The times, the compaction and `next` are then not set. */
+  /** The newer input, if there are two. The compaction and `next` are then not set. */
   missingFrom: string | null;
+  /** Whether the WAL of that input reaches back to the older one. If not, there are no times, and each object is as in the older one. */
+  continuous: boolean;
   /** The time that `since` names. */
   sinceAt: string | null;
   /** The incidents, oldest first. */
@@ -49,7 +54,7 @@ export interface K8sDeletedResult extends Warned {
   next: ShellText[];
 }
 
-/** Lists the deletions since the last compaction, or the objects that a newer input lacks. Throws like `k8sGet`. */
+/** Lists the deletions since the last compaction, or since an older input. Throws like `k8sGet`. */
 export async function k8sDeleted(
   path: string,
   options: K8sDeletedOptions,
@@ -57,25 +62,62 @@ export async function k8sDeleted(
 ): Promise<K8sDeletedResult> {
   const selection = new Selection(options);
   const { missingFrom, encryptionConfig } = options;
-  if (missingFrom !== undefined && options.since !== undefined)
-    throw new UsageError('usage', `${flagText('since')} needs one input: a comparison of two has no times`);
   const since = options.since instanceof Date ? options.since.toISOString() : options.since;
   const sinceMs = since === undefined ? undefined : parseSince(since, context.notice);
-  return await readObjects(path, withoutNewer(options), context, async (objects) => {
-    const { state } = objects;
-    selection.resolve(objects, await readCatalog(objects));
-    const query = { objects, selection, encryptionConfig };
-    const input = sh`${argument(state.path)}${state.inputFlags}`;
-    const source = {
-      selection,
-      input,
-      flags: decodingFlags(options),
-      compactRevision: state.compactRevision,
-    };
-    if (missingFrom === undefined) return await readHistory(query, source, { ...options, sinceMs });
-    const newer = await compareWithNewer(objects, { ...options, missingFrom }, context);
+  await using sharing = sharingInputs(context);
+  const withObjects = (
+    input: string,
+    opening: Parameters<typeof readObjects>[1],
+    read: Reader,
+  ): Promise<K8sDeletedResult> =>
+    readObjects(input, opening, sharing, async (objects) => {
+      const { path: name, inputFlags, compactRevision } = objects.state;
+      selection.resolve(objects, await readCatalog(objects));
+      const source = {
+        selection,
+        input: sh`${argument(name)}${inputFlags}`,
+        flags: decodingFlags(options),
+        compactRevision,
+      };
+      return await read({ objects, selection, encryptionConfig }, source);
+    });
+  const fromHistory: Reader = (query, source) => readHistory(query, source, { ...options, sinceMs });
+  if (missingFrom === undefined) return await withObjects(path, options, fromHistory);
+
+  const points = [...(sinceMs === undefined ? [] : [{ timeMs: sinceMs }]), undefined];
+  for (const point of (await hasWal(missingFrom, options, sharing)) ? points : []) {
+    const opening = { ...options, backups: path, history: { since: point } };
+    const result = await withObjects(missingFrom, opening, async (query, source) =>
+      sinceBackup(await fromHistory(query, source), query.objects.state, path),
+    ).catch(ignoreGap);
+    if (result) return result;
+  }
+  if (sinceMs !== undefined)
+    throw new UsageError(
+      'usage',
+      `${flagText('since')} needs times, and no WAL of ${missingFrom} reaches back to ${path}`,
+    );
+  return await withObjects(path, withoutNewer(options), async (query, source) => {
+    const newer = await compareWithNewer(query.objects, { ...options, missingFrom }, sharing);
     return await readComparison(query, source, { newer, walDir: options.walDir });
   });
+}
+
+type Reader = (query: DeletionQuery, source: CommandSource) => Promise<K8sDeletedResult>;
+
+async function hasWal(path: string, { walDir }: MissingOptions, context: Context): Promise<boolean> {
+  using input = await openInput(path, { walDir, takesNewest: true }, { ...context, notice: () => {} });
+  return input.files.walDir !== undefined && isThere(input.files.walDir);
+}
+
+function ignoreGap(error: unknown): undefined {
+  if (!(error instanceof ToolError) || error.code !== 'mvcc.compacted') throw error;
+}
+
+/** Turns the result for a member's rebuilt history into that of a comparison with its backup. */
+function sinceBackup(result: K8sDeletedResult, { base, path }: State, older: string): K8sDeletedResult {
+  const unset = { compactRevision: null, oldestAt: null, live: false, next: [], warnings: [] };
+  return { ...result, ...unset, path: base?.path ?? older, missingFrom: path, continuous: true };
 }
 
 async function readComparison(
@@ -92,6 +134,7 @@ async function readComparison(
   return {
     path: query.objects.state.path,
     missingFrom: newer.path,
+    continuous: false,
     sinceAt: null,
     // A container that was created again is of no interest unless it has lost objects.
     incidents: incidents.filter(({ objects }) => objects.some(({ existsAgain }) => !existsAgain)),
@@ -110,17 +153,27 @@ async function readHistory(
   { sinceMs, ...options }: K8sDeletedOptions & { sinceMs: number | undefined },
 ): Promise<K8sDeletedResult> {
   const { objects, selection } = query;
-  const { path, compactRevision, isLive } = objects.state;
+  const { path, compactRevision, isLive, base } = objects.state;
   const { found, clock } = await listDeleted(query);
-  const incidents = planIncidents(found, source).filter((incident) =>
-    incident.objects.some((object) => findLatestTime(object, clock) >= (sinceMs ?? 0)),
-  );
+  // Without a time, a comparison begins at its backup. Over hours, controllers delete more than people do.
+  const after = sinceMs === undefined ? (base?.revision ?? 0) : 0;
+  const isListed = (object: DeletedObject): boolean =>
+    findLatestTime(object, clock) >= (sinceMs ?? 0) &&
+    !(
+      options.missingFrom !== undefined &&
+      object.generated &&
+      !selection.isNarrowed &&
+      !selection.namesResource(object.resource)
+    );
+  const later = found.filter(({ endRevision }) => (endRevision ?? Infinity) > after);
+  const incidents = planIncidents(later, source).filter((incident) => incident.objects.some(isListed));
   const oldestMs = findTimeAfter(compactRevision, clock);
   const isBeyond = compactRevision > 0 && (sinceMs ?? 0) < (oldestMs ?? Infinity);
   const needsOlder = isBeyond || incidents.some(({ compacted }) => compacted);
   return {
     path,
     missingFrom: null,
+    continuous: false,
     sinceAt: toTimeText(sinceMs),
     incidents,
     compactRevision: compactRevision < 0 ? null : compactRevision,

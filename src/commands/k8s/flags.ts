@@ -21,7 +21,11 @@ export const MISSING_FROM_FLAG = {
   'missing-from': { kind: 'text', text: 'Select only the objects that this newer backup or member lacks' },
 } as const satisfies Flags;
 
-export const REVISION_FLAGS = { rev: SHARED_FLAGS.rev, until: SHARED_FLAGS.until } as const satisfies Flags;
+export const REVISION_FLAGS = {
+  rev: SHARED_FLAGS.rev,
+  until: SHARED_FLAGS.until,
+  backups: SHARED_FLAGS.backups,
+} as const satisfies Flags;
 
 export const REGISTRY_FLAGS = {
   'encryption-config': SHARED_FLAGS['encryption-config'],

@@ -88,7 +88,12 @@ export function planIncidents(found: readonly DeletedObject[], source: CommandSo
       (object) => !object.generated && !(isWhole ? object.existsAgain : wasRecreated(object)),
     );
     const first = (isWhole ? undefined : needed[0]) ?? group.objects[0]!;
-    const revision = Math.max(first.revision - 1, compactRevision);
+    // The objects of a definition can be deleted before it.
+    const start =
+      group.definition === null
+        ? first.revision
+        : Math.min(first.revision, group.objects[1]?.revision ?? Infinity);
+    const revision = Math.max(start - 1, compactRevision);
     // The objects of a container can be gone without a trace. A single one is stored until its removal.
     const compacted = needed.some(
       (object) => (isWhole ? object.revision : (object.endRevision ?? Infinity)) <= compactRevision,
@@ -114,7 +119,8 @@ export function planIncidents(found: readonly DeletedObject[], source: CommandSo
       return sh`etcdkit k8s extract ${words} -o ${argument(nameDirectory(group, `${at}${suffix}`))}`;
     };
     // A container that is going still has objects without a tombstone. Any other command leaves the live objects alone.
-    const filter = source.missingFrom ?? (isWhole && !first.existsAgain ? [] : sh`--deleted`);
+    const filter =
+      source.missingFrom ?? (isWhole && !first.existsAgain && start === first.revision ? [] : sh`--deleted`);
     const hasEarlier = recreated.length > 0 && !source.missingFrom;
     return {
       ...group,
@@ -143,7 +149,8 @@ function selectObjects(group: Group, objects: readonly DeletedObject[], selectio
   // The manifests of custom resources come with their definition.
   if (objects.some(({ resource }) => resource === definition)) return sh`${argument(definition!)}`;
   const [first, second] = objects;
-  if (!second) return sh`${[argument(`${first!.resource}/${first!.name}`), namespaceFlag(namespace)]}`;
+  if (!second)
+    return sh`${[first!.name.includes(',') ? [first!.resource, first!.name].map(argument) : argument(`${first!.resource}/${first!.name}`), namespaceFlag(namespace)]}`;
   if (selection.isNarrowed) return selection.toWords(namespace);
   const kinds = new Set(objects.map(({ resource }) => resource));
   return sh`${[argument([...kinds].join(',')), namespaceFlag(namespace)]}`;
@@ -157,7 +164,9 @@ function groupIncidents(found: readonly DeletedObject[]): Group[] {
   const ordered = found.toSorted(
     (a, b) => a.revision - b.revision || Number(isContainer(b)) - Number(isContainer(a)),
   );
-  for (const object of ordered) {
+  const preceding = findPrecedingObjects(ordered);
+  const adopted = new Set([...preceding.values()].flat());
+  for (const object of ordered.filter((one) => !adopted.has(one))) {
     const { kind, name, namespace, resource, revision } = object;
     const isOpen = (group: Group | undefined): boolean =>
       group !== undefined && revision <= (group.objects[0]!.endRevision ?? Infinity);
@@ -176,7 +185,7 @@ function groupIncidents(found: readonly DeletedObject[]): Group[] {
       namespace: wholeNamespace ? name : namespace,
       wholeNamespace,
       definition,
-      objects: [object],
+      objects: [object, ...(preceding.get(object) ?? [])],
     };
     groups.push(group);
     if (wholeNamespace) namespaces.set(name, group);
@@ -185,4 +194,29 @@ function groupIncidents(found: readonly DeletedObject[]): Group[] {
     if (wholeNamespace) others.delete(name);
   }
   return groups;
+}
+
+/** Returns for each removed definition the deletions of its resource that lead up to it without a pause. */
+function findPrecedingObjects(ordered: readonly DeletedObject[]): Map<DeletedObject, DeletedObject[]> {
+  const preceding = new Map<DeletedObject, DeletedObject[]>();
+  const runs = new Map<string, DeletedObject[]>();
+  const namespaceEnds = new Map<string | null, number>();
+  const runUpTo = (resource: string, next: DeletedObject): DeletedObject[] => {
+    const run = runs.get(resource) ?? [];
+    const isRecent =
+      run.length > 0 && (readTimeMs(next) ?? 0) - (readTimeMs(run.at(-1)!) ?? 0) <= INCIDENT_GAP_MS;
+    return isRecent ? run : [];
+  };
+  for (const object of ordered) {
+    const { kind, name, namespace, resource, revision, endRevision } = object;
+    if (kind === 'Namespace') namespaceEnds.set(name, endRevision ?? Infinity);
+    else if (isContainer(object)) {
+      if (endRevision !== null) preceding.set(object, runUpTo(name, object));
+      runs.delete(name);
+    } else if (revision > (namespaceEnds.get(namespace) ?? 0)) {
+      const run = runUpTo(resource, object);
+      runs.set(resource, run).get(resource)!.push(object);
+    }
+  }
+  return preceding;
 }

@@ -7,6 +7,8 @@ import {
   type RevisionOptions,
   toStateOptions,
 } from '../../ui/state-options.ts';
+import type { StateOptions } from '../../recovery/state.ts';
+import { assertPointFor } from '../../ui/until.ts';
 
 /** The options of the functions that read Kubernetes objects. */
 export interface KubeOptions extends KeyReadOptions, DecryptionOptions {
@@ -17,10 +19,16 @@ export interface KubeOptions extends KeyReadOptions, DecryptionOptions {
 /** Opens the state that the options select, and passes its objects to `read`. Throws like `readKubeObjects`. */
 export async function readObjects<T>(
   path: string,
-  options: KubeOptions & RevisionOptions,
+  options: KubeOptions & RevisionOptions & Pick<StateOptions, 'history'>,
   context: Context,
   read: (objects: KubeObjects) => Promise<T>,
 ): Promise<T> {
-  const { registryPrefix } = options;
-  return await readKubeObjects(path, { ...toStateOptions(options, context), registryPrefix }, context, read);
+  const { registryPrefix, history } = options;
+  if (!history) assertPointFor(options);
+  return await readKubeObjects(
+    path,
+    { ...toStateOptions(options, context), registryPrefix, history },
+    context,
+    read,
+  );
 }

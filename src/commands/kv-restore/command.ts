@@ -15,6 +15,7 @@ const FLAGS = {
   prefix: SHARED_FLAGS.prefix,
   rev: SHARED_FLAGS.rev,
   until: SHARED_FLAGS.until,
+  backups: SHARED_FLAGS.backups,
   if: {
     kind: 'choice',
     words: ['absent', 'unchanged', 'any'],

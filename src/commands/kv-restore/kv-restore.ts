@@ -26,7 +26,7 @@ import { readConnection } from '../../ui/connection-flags.ts';
 import { flagText } from '../../ui/flags.ts';
 import { assertHostFlag, readConnectionOrHost } from '../../host/options.ts';
 import { selectRange } from '../../ui/key-range.ts';
-import { readUntil } from '../../ui/until.ts';
+import { assertPointFor, readUntil } from '../../ui/until.ts';
 import { isAsInSource, isWrite, makePlan, nameKey, type Plan } from './plan.ts';
 import { RestoreRecord } from './record.ts';
 import { splitIntoBatches, type KeySource, readBatch, type SourceKey } from './source.ts';
@@ -61,16 +61,24 @@ export async function kvRestore(
   const report = ({ severity, message }: Finding): void => {
     if (severity === 'note') context.notice?.(`Note: ${message}`);
   };
-  return await readState(path, { walDir, revision, until, report }, context, async (state) => {
-    const pacer = new Pacer({ signal });
-    checkSize(state.database, throwDamage);
-    using directory = await KeyDirectory.read(state.rows, { disk, pacer, range, report: state.report });
-    await state.checkDigest();
-    assertUndamaged(state.firstDamage(), path);
-    return await withClient(server, signal, (client) =>
-      run({ path, key, range, state, directory, client, options }, context),
-    );
-  });
+  assertPointFor(options);
+  const { backups } = options;
+  const takesNewest = until !== undefined;
+  return await readState(
+    path,
+    { walDir, revision, until, backups, takesNewest, report },
+    context,
+    async (state) => {
+      const pacer = new Pacer({ signal });
+      checkSize(state.database, throwDamage);
+      using directory = await KeyDirectory.read(state.rows, { disk, pacer, range, report: state.report });
+      await state.checkDigest();
+      assertUndamaged(state.firstDamage(), path);
+      return await withClient(server, signal, (client) =>
+        run({ path, key, range, state, directory, client, options }, context),
+      );
+    },
+  );
 }
 
 function assertGuard({ if: guard, previewRev, dryRun }: KvRestoreOptions): void {

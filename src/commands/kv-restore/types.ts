@@ -11,6 +11,8 @@ export interface KvRestoreOptions extends RunOptions, ConnectionOptions, Optiona
   rev?: number | undefined;
   /** Point at which the input is read: a revision, a time, `index:N` or `before-delete:KEY`. */
   until?: string | number | Date | undefined;
+  /** A backup, a folder or an `s3://` prefix. A compacted point is rebuilt from it, and from the WAL of the input. */
+  backups?: string | undefined;
   /** Condition for writing a key: it is `absent` (the default), it is `unchanged` since `previewRev`, or `any` for none. */
   if?: 'absent' | 'unchanged' | 'any' | undefined;
   /**

@@ -13,6 +13,7 @@ const FLAGS = {
   'from-key': SHARED_FLAGS['from-key'],
   rev: SHARED_FLAGS.rev,
   until: SHARED_FLAGS.until,
+  backups: SHARED_FLAGS.backups,
   'wal-dir': SHARED_FLAGS['wal-dir'],
   limit: SHARED_FLAGS.limit,
   order: { kind: 'text', words: ['ASCEND', 'DESCEND'], text: 'Set the sort order (default: ASCEND)' },

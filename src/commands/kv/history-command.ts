@@ -16,6 +16,7 @@ const FLAGS = {
     text: 'Show the history as of this revision; 0 is the latest',
   },
   until: SHARED_FLAGS.until,
+  backups: SHARED_FLAGS.backups,
   'encryption-config': SHARED_FLAGS['encryption-config'],
   'wal-dir': SHARED_FLAGS['wal-dir'],
 } as const satisfies Flags;

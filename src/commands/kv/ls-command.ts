@@ -16,6 +16,7 @@ const FLAGS = {
   depth: { kind: 'integer', min: 0, default: '1', text: 'Show this many levels; 0 shows all' },
   rev: SHARED_FLAGS.rev,
   until: SHARED_FLAGS.until,
+  backups: SHARED_FLAGS.backups,
   'wal-dir': SHARED_FLAGS['wal-dir'],
   complete: {
     kind: 'boolean',

@@ -5,7 +5,12 @@ import { SHARED_FLAGS } from '../../ui/shared-flags.ts';
 import type { HeldInput, KeyReader, OpenOptions } from './reader.ts';
 
 const DEFINITION = {
-  flags: { rev: SHARED_FLAGS.rev, until: SHARED_FLAGS.until, 'wal-dir': SHARED_FLAGS['wal-dir'] },
+  flags: {
+    rev: SHARED_FLAGS.rev,
+    until: SHARED_FLAGS.until,
+    backups: SHARED_FLAGS.backups,
+    'wal-dir': SHARED_FLAGS['wal-dir'],
+  },
   operands: { usage: '<file|dir>', min: 1, max: 1, upstream: 'own' },
   load: async () => (await import('./reader.ts')).holdInput,
   skipsDamage: true,

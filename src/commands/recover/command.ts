@@ -10,6 +10,7 @@ import { recoverText } from './print.ts';
 const FLAGS = {
   output: SHARED_FLAGS.output,
   until: SHARED_FLAGS.until,
+  backups: SHARED_FLAGS.backups,
   'keep-tail': SHARED_FLAGS['keep-tail'],
   lost: {
     kind: 'text',

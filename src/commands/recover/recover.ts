@@ -8,8 +8,10 @@ import { formatUntil } from '../../replay/until-text.ts';
 import { type OriginJson, originJson } from '../../store/schema/origin.ts';
 import type { Version } from '../../store/versions.ts';
 import type { RunOptions } from '../../ui/options.ts';
-import { readUntil } from '../../ui/until.ts';
+import { assertPointFor, readUntil } from '../../ui/until.ts';
 import type { RecoveryBaseKind } from '../../recovery/claim.ts';
+import { sharingInputs } from '../../input/input.ts';
+import { choosePointSources } from '../../recovery/point-sources.ts';
 
 /** The options of `recover`. */
 export interface RecoverOptions extends RunOptions {
@@ -17,6 +19,8 @@ export interface RecoverOptions extends RunOptions {
   output?: string | undefined;
   /** The point at which to stop: a revision, a time, `index:N` or `before-delete:KEY`. */
   until?: string | number | Date | undefined;
+  /** A backup, a folder or an `s3://` prefix. A compacted point is rebuilt from it, and from the WAL of the input. */
+  backups?: string | undefined;
   /** Applies WAL entries that are not known to be committed. */
   keepTail?: boolean | undefined;
   /** Path of a new file that lists every loss and every affected key, as JSON lines. */
@@ -153,7 +157,12 @@ export async function runRecover(
   context: Context,
 ): Promise<RecoverResult> {
   const until = readUntil(options, context.notice);
-  const report = await recover([inputs].flat(), { ...options, until }, context);
+  assertPointFor(options);
+  await using sharing = sharingInputs(context);
+  const [first = '', ...others] = [inputs].flat();
+  const sources =
+    options.backups === undefined ? [first] : await choosePointSources(first, { ...options, until }, sharing);
+  const report = await recover([...sources, ...others], { ...options, until }, sharing);
   const { base, replay, walEnds, backup } = report;
   return {
     paths: report.paths,

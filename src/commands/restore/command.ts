@@ -20,6 +20,7 @@ const FLAGS = {
   'source-wal-dir': { kind: 'text', text: "Read the input's WAL from this directory" },
   'ignore-cluster-id': SHARED_FLAGS['ignore-cluster-id'],
   until: SHARED_FLAGS.until,
+  backups: SHARED_FLAGS.backups,
   'keep-tail': SHARED_FLAGS['keep-tail'],
   'accept-loss': SHARED_FLAGS['accept-loss'],
   name: { kind: 'text', text: 'Set the name of this member (default: default)' },

@@ -28,14 +28,18 @@ export function assertOptionsApply({ path, isDirectory }: OpenedInput, options: 
 }
 
 /** Recovers the input; the caller disposes of the result. Throws `recover.loss` for a loss, unless `acceptLoss` is set. */
-export async function openInputRecovery(input: OpenedInput, options: RestoreRequest): Promise<Recovery> {
+export async function openInputRecovery(
+  input: OpenedInput,
+  options: RestoreRequest,
+  base?: OpenedInput,
+): Promise<Recovery> {
   const { sourceWalDir: walDir, acceptLoss } = options;
   const target = pickFirstTarget(options.target);
   const { name, context } = input;
   for (const output of [target.dataDir, locateWalDir(target)]) assertOutside(output, name, walDir ?? name);
   const { openRecovery } = await import('../../recovery/recover.ts');
   const refusal = acceptLoss ? undefined : (known: KnownLosses) => lossError(known, input, walDir);
-  return await openRecovery([input], { ...options, refusal }, context);
+  return await openRecovery(base ? [input, base] : [input], { ...options, refusal }, context);
 }
 
 function lossError(plan: KnownLosses, input: OpenedInput, walDir: string | undefined): RefusedError {

@@ -49,6 +49,8 @@ export interface RestoreOptions extends RunOptions, HostOptions {
   sourceWalDir?: string | undefined;
   /** The point at which to stop: a revision, a time, `index:N` or `before-delete:KEY`. */
   until?: string | number | Date | undefined;
+  /** A backup, a folder or an `s3://` prefix. A compacted point is rebuilt from it, and from the WAL of the input. */
+  backups?: string | undefined;
   /** Applies WAL entries that are not known to be committed. */
   keepTail?: boolean | undefined;
   /** Applies the WAL even if it belongs to another cluster. */
@@ -100,6 +102,8 @@ export interface RestoreRequest extends Omit<RestoreOptions, ParsedOption | keyo
   /** Undefined selects the layout by the input. */
   layout?: PageLayout | undefined;
   until?: Until | undefined;
+  /** The backup to which the WAL of the input is applied, because the input has compacted `until`. */
+  base?: string | undefined;
   owner?: Owner | undefined;
   /** The installations of this host, for the revision and the next steps. */
   services?: readonly HostService[] | undefined;

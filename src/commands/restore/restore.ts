@@ -33,6 +33,7 @@ import type { RestoreResult } from './result.ts';
 import { readFacts, RequiredDigest, type SnapshotFacts } from './source.ts';
 import { assertSpace, pickFirstTarget } from '../../output/member-target.ts';
 import { listSteps, renderList } from '../../base/text/step.ts';
+import { assertPointFor } from '../../ui/until.ts';
 import { rehearsePlan, stageAndCommit } from './stage.ts';
 import { summarizeRestore } from './summary.ts';
 import { logPaths } from './upstream-log.ts';
@@ -45,10 +46,24 @@ export async function restore(
 ): Promise<RestoreResult> {
   const request = readRequest(options, fromCommand, context);
   const ignoresHost = request.isCompatible || request.isTrial;
-  const result = await (ignoresHost ? restoreSnapshot : restoreOnHost)(path, request, context);
+  assertPointFor(options);
+  await using sharing = sharingInputs(context);
+  const [input, base] = request.until ? await chooseSources(path, request, sharing) : [path];
+  const result = await (ignoresHost ? restoreSnapshot : restoreOnHost)(input, { ...request, base }, sharing);
   // The command prints the result of a dry run before it fails for lack of space.
   if (!fromCommand) assertSpace(result.space);
   return result;
+}
+
+async function chooseSources(
+  path: string,
+  request: RestoreRequest,
+  context: Context,
+): Promise<[string, ...string[]]> {
+  const { choosePointSources } = await import('../../recovery/point-sources.ts');
+  const sources = await choosePointSources(path, { ...request, walDir: request.sourceWalDir }, context);
+  if (sources.at(-1) !== path) context.notice?.(`${path}: using ${sources.at(-1)} for that point`, 'routine');
+  return sources;
 }
 
 /**
@@ -135,7 +150,8 @@ async function restoreRecovered(input: OpenedInput, options: RestoreRequest): Pr
   context.expectPhases?.(options.dryRun ? 2 : 3);
   const { target } = options;
   const firstTarget = pickFirstTarget(target);
-  using recovery = await openInputRecovery(input, options);
+  using base = options.base === undefined ? undefined : await openInput(options.base, {}, context);
+  using recovery = await openInputRecovery(input, options, base);
   recovery.releaseKeys();
   const member = input.isUnpacked || !input.isDirectory ? undefined : input.path;
   const owner =

@@ -17,7 +17,7 @@ import {
 } from '../../server/config.ts';
 import { SUPPORTED_VERSIONS } from '../../store/versions.ts';
 import { flagText } from '../../ui/flags.ts';
-import { readUntil } from '../../ui/until.ts';
+import { assertPointFor, readUntil } from '../../ui/until.ts';
 import { SERVE_FLAGS, type ServeFlag } from '../../host/settings/flags.ts';
 import { limitsFromSettings } from './limits.ts';
 import type { SettingNote, Settings } from './settings.ts';
@@ -168,7 +168,7 @@ function readTarget(settings: Settings, notes: SettingNote[], notice: Context['n
   const isScratch = settings.boolean('scratch');
   const isAuthSkipped = settings.boolean('insecure-skip-auth');
   if (path === undefined) {
-    for (const name of ['rev', 'until', 'scratch', 'insecure-skip-auth'] as const)
+    for (const name of ['rev', 'until', 'backups', 'scratch', 'insecure-skip-auth'] as const)
       if (settings.isGiven(name)) throw wrong(settings, name, `needs ${flagText('snapshot')}`);
     for (const name of ['data-dir', 'wal-dir'] as const)
       assertOutputName(settings.text(name) ?? '', 'plain', settings.origin(name));
@@ -189,9 +189,12 @@ function readTarget(settings: Settings, notes: SettingNote[], notice: Context['n
         name,
         `cannot be combined with ${flagText('snapshot')}, which selects the data to serve`,
       );
+  const backups = settings.text('backups');
+  assertPointFor({ backups, until: settings.text('until'), rev: revision });
   return {
     kind: 'mount',
     path,
+    backups,
     walDir,
     revision: revision === 0 ? undefined : revision,
     until: readUntil({ until: settings.text('until'), rev: revision }, notice),

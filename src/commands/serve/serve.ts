@@ -32,6 +32,8 @@ export interface ServeOptions extends Pick<RunOptions, 'onNotice' | 'timeout' | 
   rev?: number | undefined;
   /** Serves the state of `snapshot` at a revision, `index:N`, `before-delete:KEY` or a time. */
   until?: string | undefined;
+  /** A backup, a folder or an `s3://` prefix. A compacted point is rebuilt from it, and from the WAL of the input. */
+  backups?: string | undefined;
   /** Accepts writes to `snapshot`, and discards them at the end. */
   scratch?: boolean | undefined;
   /** Treats every client of `snapshot` as root, even if it has users. */
@@ -95,6 +97,7 @@ const FLAG_NAMES: {
   snapshot: 'snapshot',
   rev: 'rev',
   until: 'until',
+  backups: 'backups',
   scratch: 'scratch',
   insecureSkipAuth: 'insecure-skip-auth',
   listenClientUrls: 'listen-client-urls',

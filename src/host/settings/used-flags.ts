@@ -238,6 +238,11 @@ export const USED_FLAGS = {
   snapshot: used(MOUNT, 'text', 'Serve this backup, database or data directory without writing to it'),
   rev: used(MOUNT, 'integer', 'Serve this revision; 0 is the latest', { min: 0, default: '0' }),
   until: used(MOUNT, 'text', 'Serve the state at a revision, index:N, before-delete:KEY or a time'),
+  backups: used(
+    MOUNT,
+    'text',
+    'If that point is compacted, rebuild it from this backup or folder, and from the WAL',
+  ),
   'insecure-skip-auth': used(
     MOUNT,
     'boolean',

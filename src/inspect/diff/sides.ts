@@ -14,7 +14,7 @@ import { parseSide } from './side-name.ts';
 
 export interface SideOptions extends Pick<
   StateOptions,
-  'until' | 'encryptionConfig' | 'walDir' | 'takesNewest' | 'isVerified'
+  'until' | 'backups' | 'encryptionConfig' | 'walDir' | 'takesNewest' | 'isVerified'
 > {
   /** The side as `FILE` or `FILE@REVISION`. If a file with the whole name exists, the `@` is part of its name. */
   name: string;
@@ -44,7 +44,7 @@ export type UseSides<T> = (before: Side, after: Side, keys: KeyPairs) => Promise
 export async function readSides<T>(options: SidesOptions, context: Context, use: UseSides<T>): Promise<T> {
   const [before, after] = [locateSide(options.before), locateSide(options.after)];
   const prepare = (state: State): Promise<PreparedSide> => prepareSide(state, options, context);
-  if (isSameInput(before.path, after.path) && !before.until && !after.until)
+  if (isSameInput(before.path, after.path) && !before.until && !after.until && !before.backups)
     return await readRevisions(before, after, { prepare, context, use });
   return await readPlace(before, context, (old) =>
     readPlace(after, context, async (now) => {
@@ -126,7 +126,7 @@ async function readRevisions<T>(
   const revision = asked.includes(0) ? 0 : Math.max(...asked);
   return await readPlace({ ...before, revision }, context, async (state) => {
     const { revision: current, compactRevision } = state;
-    const input = state.isLive ? undefined : state.path;
+    const input = state.path;
     for (const each of asked)
       assertHeldRevision(each, {
         current,

@@ -10,9 +10,9 @@ import { Pacer } from '../../base/work/pacer.ts';
 import { checkSize } from '../../check/database.ts';
 import { throwDamage, UsageError } from '../../errors.ts';
 import { plainContext } from '../../context.ts';
-import { type OpenedInput, openInput } from '../../input/input.ts';
+import { inputDisplayName, type OpenedInput, openInput } from '../../input/input.ts';
 import { readWalOwner } from '../../datadir/identity.ts';
-import { type ResolvedUntil, resolveInMember, type Until } from '../../replay/until.ts';
+import { pointOf, resolveInMember } from '../../replay/until.ts';
 import { Applier } from '../../store/apply/applier.ts';
 import type { Backend, BackendView } from '../../store/backend/backend.ts';
 import { BoltView } from '../../store/backend/bolt-view.ts';
@@ -37,7 +37,11 @@ import { lockedByEtcd } from '../../base/fs/lock.ts';
 import { step } from '../../base/text/step.ts';
 import { sh } from '../../base/text/shell.ts';
 import { assertUndamaged } from '../../check/undamaged.ts';
-import { assertExact, type MemberPlan, planMember } from '../../recovery/member-state.ts';
+import { assertExact, type MemberRows, planMember } from '../../recovery/member-state.ts';
+import { findPast } from '../../recovery/past.ts';
+import { placePoint, type Span } from '../../recovery/past-search.ts';
+import { disposableList } from '../../base/closing.ts';
+import type { EffectiveWal } from '../../datadir/effective-wal.ts';
 import { MountBackend } from './mount-backend.ts';
 import { MountCore } from './mount-core.ts';
 
@@ -53,43 +57,65 @@ export interface Mountable {
   input: OpenedInput;
   /** The open database. Closing the database also disposes of `input`. */
   database: Database<Source>;
-  /** Undefined if the input is a single file. */
-  member: MemberPlan | undefined;
+  /** Undefined if the input is a single file that holds the point. */
+  member: MemberRows | undefined;
 }
 
 /** Checks the whole input. Throws `CorruptError` if it is damaged, and `lock.held` if etcd is running on it. */
 export async function openMountable(
-  { target: { path, walDir, identities, networkTimeoutMs }, config }: MountOptions,
+  { target, config }: MountOptions,
   { log, disk, signal }: ServerContext,
 ): Promise<Mountable> {
+  const { path, walDir, identities, networkTimeoutMs } = target;
+  const until = pointOf(target);
   const notice = (line: string): void => log.info({ path }, line);
   const input = await openInput(
     path,
-    { walDir },
+    { walDir, takesNewest: until !== undefined },
     plainContext({ log, disk, signal, notice, identities, networkTimeoutMs }),
   );
   const pacer = new Pacer({ signal });
-  let member: MemberPlan | undefined;
+  const backups = target.backups ?? (input.name === inputDisplayName(path) ? undefined : path);
+  const held = disposableList<Disposable>(input);
   try {
-    assertStopped(input);
+    const isBypassed = backups !== undefined && input.files.walDir !== undefined && input.isLocked();
+    if (!isBypassed) assertStopped(input);
     input.assertSound();
     for (const { message, code } of input.damage) log.warn({ path, code }, message);
     const { ignoreClusterId, emulate: targetVersion } = config;
-    if (input.files.walDir !== undefined) {
-      member = await planMember([input], { ignoreClusterId, targetVersion }, pacer);
-      assertExact(member);
+    let member: MemberRows | undefined;
+    if (input.files.walDir !== undefined && !isBypassed) {
+      const plan = await planMember([input], { ignoreClusterId, targetVersion }, pacer);
+      held.unshift(plan);
+      assertExact(plan);
+      member = plan;
     }
-    const database = member?.database ?? (await openUndamaged(input.path, pacer));
-    const close = (): void => {
-      (member ?? database)[Symbol.dispose]();
-      input[Symbol.dispose]();
-    };
-    return { input, database: { ...database, close }, member };
+    const file = member || isBypassed ? undefined : await openUndamaged(input.path, pacer);
+    if (file) held.unshift(file);
+    const own = isBypassed ? undefined : toSpan(member?.rows ?? new BoltView(file!.source), member?.wal);
+    if (backups !== undefined && until && (!own || (await placePoint(until, own, pacer)) === 'later')) {
+      const past = await findPast(input, { backups, until, own, isFolder: backups === path });
+      held.unshift(past);
+      notice(`reading the history from ${past.origin}`);
+      member = past;
+    }
+    const database = member?.database ?? file!;
+    return { input, database: { ...database, close: () => held[Symbol.dispose]() }, member };
   } catch (error) {
-    member?.[Symbol.dispose]();
-    input[Symbol.dispose]();
+    held[Symbol.dispose]();
     throw input.withDisplayPaths(error);
   }
+}
+
+function toSpan(rows: BackendView, wal: EffectiveWal | undefined): Span {
+  const { compactRevision, revision } = new MvccStore(new Overlay(rows));
+  return {
+    rows,
+    revision: findNewestRevision(rows, revision),
+    compactRevision,
+    wal,
+    isMember: wal !== undefined,
+  };
 }
 
 async function openUndamaged(path: string, pacer: Pacer): Promise<Database> {
@@ -142,10 +168,16 @@ async function mount(
   for (const line of [...damage.map(({ message }) => message), ...warnings])
     log.warn({ path: target.path }, input.withDisplayPaths(line));
   for (const line of notes) log.info({ path: target.path }, line);
-  const last = member?.plan.rows ?? new BoltView(database.source);
-  const segments = member?.wal.segments ?? [];
+  const last = member?.rows ?? new BoltView(database.source);
+  const segments = member?.wal?.segments ?? [];
   const hasTerm = last.get('meta', TERM) !== undefined;
-  const point = target.until ? await findUntil(target.until, last, member, pacer) : undefined;
+  const point = target.until
+    ? await resolveInMember(
+        target.until,
+        { ...toSpan(last, member?.wal), pacer },
+        { wal: member?.wal, path: 'DATA-DIR' },
+      )
+    : undefined;
   if (point) log.info({ path: target.path }, `serving ${point.message}`);
   const revision = point?.revision ?? target.revision;
   const shown = revision === undefined ? last : new AtRevision(last, revision);
@@ -196,20 +228,6 @@ async function mount(
     await scratch?.close();
     throw error;
   }
-}
-
-function findUntil(
-  until: Until,
-  rows: BackendView,
-  member: MemberPlan | undefined,
-  pacer: Pacer,
-): Promise<ResolvedUntil> {
-  const { compactRevision, revision } = new MvccStore(new Overlay(rows));
-  return resolveInMember(
-    until,
-    { rows, revision: findNewestRevision(rows, revision), compactRevision, pacer },
-    { wal: member?.wal, path: 'DATA-DIR' },
-  );
 }
 
 const TERM = Buffer.from('term');

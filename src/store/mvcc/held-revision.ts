@@ -21,7 +21,7 @@ interface HeldRevisions {
  */
 export function assertHeldRevision(
   revision: number,
-  { current, compactRevision, flag = '--rev', input = 'STOPPED-MEMBER', inputFlags = sh`` }: HeldRevisions,
+  { current, compactRevision, flag = '--rev', input = 'MEMBER', inputFlags = sh`` }: HeldRevisions,
 ): void {
   if (revision !== 0 && revision < compactRevision) {
     throw new ToolError(
