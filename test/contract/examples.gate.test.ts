@@ -24,7 +24,7 @@ const EXCEPTIONS: ReadonlyArray<readonly [RegExp, string]> = [
   [/^(?:k8s )?serve /, 'has no result'],
   [/--to-command|--etcd |--password/, 'needs another program, or standard input'],
   [/^k8s get .* -o /, 'prints the forms of kubectl'],
-  [/^k8s deleted yesterday/, 'names an option by an operand'],
+  [/^k8s deleted (?:yesterday|\/var\/backups)/, 'names an option by an operand'],
   [/^diff .* --by/, 'prints groups, which the library leaves to its caller'],
   [/-w prometheus/, 'prints metrics'],
 ];

@@ -203,7 +203,12 @@ for (const release of RELEASES) {
           cause?.id,
           steps.flatMap(({ commands }: { commands: string[] }) => commands),
         ];
-        assert.deepEqual(summarize(replayed), summarize(saved));
+        // One command now defragments all members.
+        const today = JSON.stringify(saved).replaceAll(
+          /--endpoints \S+ --command-timeout 10m defrag/g,
+          'defrag --cluster',
+        );
+        assert.deepEqual(summarize(replayed), summarize(JSON.parse(today)));
         const { host, store } = replayed.facts;
         const sizeOf = (use: string): number =>
           store.usage.rows.find((row: { use: string }) => row.use === use).sizeBytes;

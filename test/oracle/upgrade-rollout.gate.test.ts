@@ -53,7 +53,7 @@ test('leads through an upgrade, and refuses each wrong step', { skip }, async (t
   assert.match(await nextOf(a), /^next is c;/);
   const { members } = await doctor({ root: a.root, timeout: 15_000 });
   assert.deepEqual(
-    members.map(({ version }) => version?.slice(0, 3)),
+    members.map(({ release }) => release?.slice(0, 3)),
     ['3.6', '3.5', '3.5'],
   );
 

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { runCommand } from '../support/command.ts';
 import { findDeadLinks, readLinks } from '../support/links.ts';
 import { readPage } from '../support/pages.ts';
 import { projectRoot } from '../support/project.ts';
@@ -40,13 +41,12 @@ test('a runbook links only to runbooks, because the program has no other pages',
   );
 });
 
-test('every runbook and page that the source names exists', () => {
+test('every runbook and page that the source names exists', async () => {
   const text = SOURCES.map(readPage).join('');
-  const runbooks = text
-    .match(/(?<="etcdkit runbook )[\w-]+/g)!
-    .map((name) => `docs/guides/runbooks/${name}.md`);
+  for (const name of new Set(text.match(/(?<="etcdkit runbook )[\w-]+/g)!))
+    assert.equal((await runCommand(['runbook', name])).exitCode, 0, name);
   assert.deepEqual(
-    [...runbooks, ...text.match(/\bdocs\/[\w/-]+\.md/g)!].filter((path) => !exists(path)),
+    text.match(/\bdocs\/[\w/-]+\.md/g)!.filter((path) => !exists(path)),
     [],
   );
 });

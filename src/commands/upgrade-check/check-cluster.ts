@@ -174,7 +174,7 @@ function withCluster(ofFiles: UpgradeCheckResult, rollout: Rollout): UpgradeChec
       .map(({ id, name, release, status, isLearner, problem }) => ({
         name,
         local: id === own?.id,
-        version: release ?? null,
+        release: release ?? null,
         state: roleOf(status, isLearner) ?? (release ? 'running' : 'no answer'),
         problem: problem ?? null,
       }))

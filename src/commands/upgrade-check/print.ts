@@ -14,7 +14,7 @@ export function upgradeText(result: UpgradeCheckResult, { isVerbose }: { isVerbo
   let text =
     headLine(path, `${verdict} for etcd ${result.toRelease ?? result.to}`) +
     labeledLine('input', describeInput(result));
-  if (members.length > 0) text += membersTable(members, [['version', ({ version }) => version]]);
+  if (members.length > 0) text += membersTable(members, [['version', ({ release }) => release]]);
   for (const [at, finding] of findings.entries()) {
     // If consecutive findings have the same hint, the hint is printed only after the last of them.
     const hasHint = findings[at + 1]?.hint !== finding.hint;

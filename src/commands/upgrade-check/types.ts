@@ -76,7 +76,7 @@ export interface UpgradeMember {
   /** Whether its files were checked. */
   local: boolean;
   /** The release that it runs, such as `3.6.5`. */
-  version: string | null;
+  release: string | null;
   /** The role or the condition, such as `leader`, `learner` or `no answer`. */
   state: string;
   /** The reason why it does not serve. */
