@@ -32,7 +32,7 @@ export function toDoctorResult(diagnosis: Diagnosis): DoctorResult {
       local: row.isHere,
       state: row.state,
       problem: row.problem ?? null,
-      version: row.release ?? null,
+      release: row.release ?? null,
       clusterId: row.clusterId ?? null,
       revision: row.revision ?? null,
       hashKv: row.hash ?? null,

@@ -25,7 +25,7 @@ function headline({ verdict, cause, risks, running }: DoctorResult): string {
 
 function hostLines({ cause, members: [own], memberCount }: DoctorResult, facts: DoctorFacts): string {
   const { host, settings } = facts;
-  const version = own!.version ?? (settings.minor ? `3.${settings.minor}` : undefined);
+  const version = own!.release ?? (settings.minor ? `3.${settings.minor}` : undefined);
   const member = [
     memberText(settings.name, memberCount ?? 0),
     version ? `etcd ${version}` : 'version unknown',
@@ -40,9 +40,9 @@ function hostLines({ cause, members: [own], memberCount }: DoctorResult, facts: 
 /** Shows the versions and the cluster ids only if they differ, and the hashes only if there are any. */
 function membersLines(members: readonly DoctorMember[]): string {
   const clusterIds = new Set(members.flatMap(({ clusterId }) => clusterId ?? []));
-  const versions = new Set(members.flatMap(({ version }) => version ?? []));
+  const versions = new Set(members.flatMap(({ release }) => release ?? []));
   const columns: Array<MemberColumn<DoctorMember>> = [['revision', ({ revision }) => revision]];
-  if (versions.size > 1) columns.push(['version', ({ version }) => version]);
+  if (versions.size > 1) columns.push(['version', ({ release }) => release]);
   if (clusterIds.size > 1) columns.push(['cluster', ({ clusterId }) => clusterId]);
   if (members.some(({ hashKv }) => hashKv !== null)) columns.push(['hash', ({ hashKv }) => hashKv]);
   return membersTable(members, columns, LABEL_WIDTH);

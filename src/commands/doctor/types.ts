@@ -68,7 +68,7 @@ export interface DoctorMember {
   /** Whether it is the member of this host. */
   local: boolean;
   /** The release that it runs, such as `3.6.5`. */
-  version: string | null;
+  release: string | null;
   /** The role or the condition, such as `leader`, `no leader` or `not running`. */
   state: string;
   /** The reason why it does not answer or serve. */

@@ -111,7 +111,7 @@ export const deletedNamespace: Scenario = {
       'kube create namespace shop; kube -n shop create secret generic db --from-literal user=shop',
     );
     await h1.run('kubectl delete namespace shop');
-    const [save, list] = commandsIn('deletedNamespace');
+    const [, save, list] = commandsIn('deletedNamespace');
     await expectSuccess(operator, h1, save!);
     const extract = await nextCommand(operator, h1, list!);
     await expectSuccess(operator, h1, await nextCommand(operator, h1, extract));
