@@ -1,6 +1,6 @@
 /** Collects, during the check of the history, what the objects of Kubernetes need besides etcd. It decodes no object. */
 import { hasBytesAt } from '../base/bytes/order.ts';
-import { decodeEncryptedPrefix, isEncrypted } from '../format/kube/encrypted-prefix.ts';
+import { decodeEncryptedPrefix, fitsKeyName, isEncrypted } from '../format/kube/encrypted-prefix.ts';
 import type { Keyring, KeyStatus } from '../format/kube/encryption.ts';
 import type { RecordView } from '../store/mvcc/record.ts';
 
@@ -56,7 +56,8 @@ export class KeyCounts {
     const prefix = decodeEncryptedPrefix(value);
     const status = this.#keyring ? this.#keyring.check(value, key) : prefix && 'unchecked';
     if (!status) return undefined;
-    const { provider = 'identity', keyName: name = '' } = prefix ?? {};
+    const { provider = 'identity', keyName = '' } = prefix ?? {};
+    const name = this.#keyring?.findKeyName(value) ?? keyName;
     const id = `${provider}:${name}:${status}`;
     const entry = this.#counts.get(id) ?? { provider, name, objectCount: 0, status };
     entry.objectCount++;
@@ -64,11 +65,25 @@ export class KeyCounts {
     return entry;
   }
 
-  /** Returns the entries, the largest first. */
+  /** Returns the entries, the largest first. A name that a nonce may have extended counts for the shorter one. */
   list(): NeededKey[] {
     const used = [...this.#counts.values()].filter(({ objectCount }) => objectCount > 0);
-    return used.sort((a, b) => b.objectCount - a.objectCount);
+    const extended = used.filter(({ name }) => name.includes(':'));
+    const merged = new Map(used.map((entry) => [entry, { ...entry }]));
+    for (const entry of extended) {
+      const shorter = [...merged.keys()].find((other) => other !== entry && mayExtend(entry, other));
+      if (!shorter) continue;
+      merged.get(shorter)!.objectCount += merged.get(entry)!.objectCount;
+      merged.delete(entry);
+    }
+    return [...merged.values()].sort((a, b) => b.objectCount - a.objectCount);
   }
+}
+
+function mayExtend({ provider, name, status }: NeededKey, shorter: NeededKey): boolean {
+  const isFromValue = status === 'unchecked' || status === 'missing';
+  const isAlike = provider === shorter.provider && status === shorter.status;
+  return isFromValue && isAlike && fitsKeyName(name, shorter.name);
 }
 
 export class KubeTally {

@@ -6,7 +6,7 @@ import { createDecipheriv } from 'node:crypto';
 import { xsalsa20poly1305 } from '@noble/ciphers/salsa.js';
 import { latin1 } from '../../base/bytes/order.ts';
 import type { JsonObject, JsonValue } from '../proto/json-ids.ts';
-import { decodeEncryptedPrefix, isEncrypted } from './encrypted-prefix.ts';
+import { CBC_BLOCK_SIZE, decodeEncryptedPrefix, fitsKeyName, isEncrypted } from './encrypted-prefix.ts';
 import { itemsAt, itemsOf, membersOf, textAt, textsAt } from './members.ts';
 import {
   knownPrefixOf,
@@ -17,7 +17,6 @@ import {
 } from './registry.ts';
 import { qualifiedName } from './resources.ts';
 
-const BLOCK_SIZE = 16;
 const GCM_NONCE_SIZE = 12;
 const GCM_TAG_SIZE = 16;
 const SECRETBOX_NONCE_SIZE = 24;
@@ -29,8 +28,8 @@ type Decrypt = (secret: Uint8Array, data: Uint8Array, storageKey: Uint8Array) =>
 
 const PROVIDERS: Readonly<Record<string, Decrypt>> = {
   aescbc(secret, data) {
-    const cipher = createDecipheriv(`aes-${secret.length * 8}-cbc`, secret, data.subarray(0, BLOCK_SIZE));
-    return Buffer.concat([cipher.update(data.subarray(BLOCK_SIZE)), cipher.final()]);
+    const cipher = createDecipheriv(`aes-${secret.length * 8}-cbc`, secret, data.subarray(0, CBC_BLOCK_SIZE));
+    return Buffer.concat([cipher.update(data.subarray(CBC_BLOCK_SIZE)), cipher.final()]);
   },
   aesgcm(secret, data, storageKey) {
     const name = `aes-${secret.length * 8}-gcm` as 'aes-256-gcm';
@@ -47,6 +46,7 @@ const PROVIDERS: Readonly<Record<string, Decrypt>> = {
 };
 
 interface NamedKey {
+  name: string;
   /** The bytes with which a value begins if this key has encrypted it. */
   prefix: Buffer;
   isAuthenticated: boolean;
@@ -97,8 +97,14 @@ export class Keyring {
 
   /** Returns whether a key of this name, or a KMS, is listed for any resource. */
   has(provider: string, name: string): boolean {
-    if (provider === 'kms') return this.#rules.some(({ kmsNames }) => kmsNames.includes(name));
-    return this.#keys.some(({ prefix }) => prefix.equals(encodePrefix(provider, name)));
+    if (provider === 'kms') return hasKms(this.#rules, name);
+    return selectNamed(this.#keys, encodePrefix(provider, name)).length > 0;
+  }
+
+  /** Returns the longest name of a listed key with which the value begins. */
+  findKeyName(value: Uint8Array): string | undefined {
+    const names = selectNamed(this.#keys, value).map(({ name }) => name);
+    return names.sort((a, b) => b.length - a.length)[0];
   }
 
   /** Reads a value as the API server does, with only the providers of its resource. Returns undefined if it needs none. */
@@ -108,8 +114,7 @@ export class Keyring {
       return own?.length && !own.some((rule) => rule.acceptsPlain) ? 'missing' : undefined;
     const rules = own ?? this.#rules;
     const { provider, keyName = '' } = decodeEncryptedPrefix(value) ?? {};
-    if (provider === 'kms')
-      return rules.some(({ kmsNames }) => kmsNames.includes(keyName)) ? 'unchecked' : 'missing';
+    if (provider === 'kms') return hasKms(rules, keyName) ? 'unchecked' : 'missing';
     const named = selectNamed(
       rules.flatMap(({ keys }) => keys),
       value,
@@ -145,6 +150,9 @@ export class Keyring {
 const encodePrefix = (provider: string, name: string): Buffer =>
   Buffer.from(`k8s:enc:${provider}:v1:${name}:`);
 
+const hasKms = (rules: readonly Rule[], decodedName: string): boolean =>
+  rules.some(({ kmsNames }) => kmsNames.some((name) => fitsKeyName(decodedName, name)));
+
 function decodeRule(rule: JsonObject): Rule {
   const providers = itemsOf(rule['providers']);
   const keys: NamedKey[] = [];
@@ -154,6 +162,7 @@ function decodeRule(rule: JsonObject): Rule {
       const bytes = Buffer.from(secret, 'base64');
       const prefix = encodePrefix(provider, name);
       keys.push({
+        name,
         prefix,
         isAuthenticated: provider !== 'aescbc',
         decrypt: (data, storageKey) => decrypt(bytes, data, storageKey),
