@@ -235,6 +235,10 @@ export const CODES = {
   'kube.registry': ['call', 'there are no keys under the prefix of a Kubernetes API server'],
   'kube.kind': ['call', 'there is no such kind of Kubernetes object'],
   'kube.not-found': ['call', 'there is no such Kubernetes object, or more than one'],
+  'kube.unsupported': [
+    'call',
+    'the API server stored the object in an encoding that this build does not read',
+  ],
   'kube.encrypted': ['call', 'the API server stored the object encrypted'],
 
   'rpc.status': ['call', 'an API call failed with a gRPC status'],
@@ -462,12 +466,12 @@ export function ignoreDamage(error: unknown): undefined {
 
 /**
  * A finding sink for strict readers, which ignores notes. Throws `UnsupportedError` for data of an unsupported etcd
- * version, and `CorruptError` for any other finding.
+ * version or encoding, and `CorruptError` for any other finding.
  */
 export function throwDamage(finding: Finding): void {
   const { severity, code, message, where } = finding;
   if (severity === 'note') return;
-  if (code === 'schema.unsupported')
+  if (code === 'schema.unsupported' || code === 'kube.unsupported')
     throw new UnsupportedError(code, message, { where, hint: hintSteps(finding) });
   throw new CorruptError(code, message, { where });
 }

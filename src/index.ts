@@ -68,6 +68,9 @@ export type {
 } from './commands/member/types.ts';
 export { k8sDeleted } from './commands/k8s/deleted-command.ts';
 export type { K8sDeletedOptions, K8sDeletedResult } from './commands/k8s/deleted.ts';
+export { k8sDiff } from './commands/k8s/diff-command.ts';
+export type { K8sDiffOptions, K8sDiffResult } from './commands/k8s/diff.ts';
+export type { ObjectChange } from './commands/k8s/object-change.ts';
 export { k8sExtract } from './commands/k8s/extract-command.ts';
 export type { K8sExtractOptions, K8sExtractResult } from './commands/k8s/extract.ts';
 export { k8sGet } from './commands/k8s/get-command.ts';

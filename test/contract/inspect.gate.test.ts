@@ -51,7 +51,9 @@ describe('every inspection command', () => {
         const argv = item.args.map((word) => (word === 'PATH' ? path : word === 'OUT' ? out : word));
         const { exitCode, stderr } = await runCommand(argv);
         assert.doesNotMatch(stderr, /unexpected|Damage:/, path);
-        assert.ok([0, 1, 3].includes(exitCode), `${path}: exit ${exitCode}: ${stderr}`);
+        // A comparison fails with 2, where the other commands of `k8s` fail with 1.
+        const lacksObjects = exitCode === 2 && argv[1] === 'diff' && stderr.includes('no key begins with');
+        assert.ok(lacksObjects || [0, 1, 3].includes(exitCode), `${path}: exit ${exitCode}: ${stderr}`);
         assert.ok(isDeepStrictEqual(contentOf(path), before), `${path} is another one`);
         rmSync(out, { recursive: true, force: true });
       }

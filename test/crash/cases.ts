@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { TRAILER_SIZE } from '../../src/format/backup/trailer.ts';
 import type { Context } from '../../src/context.ts';
 import { createBundle } from '../../src/commands/bundle/bundle.ts';
+import { k8sDiff } from '../../src/commands/k8s/diff.ts';
 import { k8sExtract } from '../../src/commands/k8s/extract.ts';
 import { convert } from '../../src/commands/convert/convert.ts';
 import { defrag } from '../../src/commands/defrag/defrag.ts';
@@ -19,7 +20,7 @@ import type { Version } from '../../src/store/versions.ts';
 import { mapDatabase } from '../fuzz/database-map.ts';
 import { NEVER_MS } from '../support/fake-time.ts';
 import { readFixture } from '../support/fixtures.ts';
-import { kubernetesDatabase } from '../support/kubernetes.ts';
+import { buildKubeBackup, EDITED_SECRET, kubernetesDatabase } from '../support/kubernetes.ts';
 import { sendBackup, startSnapshotServer } from '../support/snapshot-server.ts';
 import { isFull } from '../support/tier.ts';
 import {
@@ -315,6 +316,23 @@ const EXTRACT: Case = {
   isRefusedOnceDone: true,
 };
 
+const REVERT: Case = {
+  name: 'patches that undo a change',
+  isInGate: true,
+  before: () => new Map([['backup.db', file(buildKubeBackup(EDITED_SECRET))]]),
+  run(root, context) {
+    const input = join(root, 'backup.db');
+    return k8sDiff(
+      `${input}@2`,
+      input,
+      { kind: 'secrets', revert: true, output: join(root, 'out') },
+      context,
+    );
+  },
+  checked: [],
+  isRefusedOnceDone: true,
+};
+
 /** Covers `OutputFile.writeText`, through which `report` writes. */
 const TEXT: Case = {
   name: 'text of a report',
@@ -344,6 +362,7 @@ export const CASES_BY_COMMAND: Readonly<Record<string, readonly Case[]>> = {
   convert: CONVERSIONS,
   recover: RECOVERIES,
   edit: EDITS,
+  'k8s diff': [REVERT],
   'k8s extract': [EXTRACT],
   report: [TEXT],
   'snapshot verify': [METRICS],

@@ -107,6 +107,6 @@ describe('the way back from an older backup', { skip }, () => {
     await bringBack('-n shop');
     assert.equal(await run(show), shown);
     assert.match(await run(`kubectl get crd gadgets.example.com -o 'jsonpath={.spec}'`), /color/);
-    await run('helm upgrade release chart -n shop --server-side=false --reuse-values --set replicaCount=2');
+    await run('helm upgrade release chart -n shop --reuse-values --set replicaCount=2');
   });
 });

@@ -12,7 +12,7 @@ const WIDTH = 100;
 /** Commands whose standard output is stored data, or has the format of another tool. */
 const PRINTS_DATA =
   /^(?:db\/|k8s\/(?:encryption|get|incident)|kv\/(?:events|get|history)|snap\/|wal\/(?:dump|explain))/;
-const COMMAND = /^ +(?:etcd|etcdkit|etcdctl|kubectl|sed|mv) /;
+const COMMAND = /^ +(?:etcd|etcdkit|etcdctl|kubectl|sed|mv|for \w in) /;
 /** JSON, `fields`, `table`, metrics, a line of the log, and a row that ends in a key or in the name of a backup. */
 const DATA = /^(?:[[{"+|]|,"|etcdkit_|<time>\t)| {2}(?:\/registry\/|etcd-\d{8}T)\S+$/;
 

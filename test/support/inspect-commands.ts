@@ -40,6 +40,7 @@ export const INSPECT_CASES: readonly InspectCase[] = [
     'k8s get PATH -w jsonl',
     'k8s extract PATH -o OUT',
     'k8s deleted PATH',
+    'k8s diff PATH PATH',
     'upgrade check PATH --to 3.7',
   ),
   ...on(

@@ -38,6 +38,7 @@ export const OPERAND_OPTIONS: Readonly<Record<string, readonly string[]>> = {
   'kv events': ['key', 'rangeEnd'],
   'k8s get': ['kind', 'name'],
   'k8s deleted': ['kind', 'name'],
+  'k8s diff': ['kind', 'name'],
   'k8s extract': ['kind', 'name'],
 };
 

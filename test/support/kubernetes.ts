@@ -83,14 +83,32 @@ export type ObjectWrites = ReadonlyArray<
 
 /** Writes a backup with one revision for each write, and returns its path. */
 export function writeKubeBackup(path: string, writes: ObjectWrites): string {
+  writeFileSync(path, buildKubeBackup(writes));
+  return path;
+}
+
+/** Returns the bytes of such a backup. */
+export function buildKubeBackup(writes: ObjectWrites): Buffer {
   const records = writes.map(([key, value], at) => {
     if (value === null) return deletion(at + 2, `/registry/${key}`);
     const text = typeof value === 'string' ? value : JSON.stringify(objectAtKey(key, ...value));
     return put(at + 2, `/registry/${key}`, { value: text });
   });
-  writeFileSync(path, sealed(buildDatabase({ records })));
-  return path;
+  return Buffer.from(sealed(buildDatabase({ records })));
 }
+
+/** A Secret at revision 2, whose value and status are changed at revision 3. */
+export const EDITED_SECRET: ObjectWrites = ['b2xk', 'bmV3'].map((password) => [
+  'secrets/shop/db',
+  [
+    'Secret',
+    {
+      metadata: { uid: 'u', managedFields: [{ manager: 'helm' }] },
+      data: { password },
+      status: { length: password.charCodeAt(1) },
+    },
+  ],
+]);
 
 export const WIDGET_DEFINITION = [
   'apiextensions.k8s.io/customresourcedefinitions/widgets.example.com',

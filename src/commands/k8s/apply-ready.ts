@@ -2,7 +2,7 @@
  * Prepares stored objects for `kubectl apply`. Strips fields set by servers and controllers, and skips objects that the
  * cluster recreates.
  */
-import { itemsOf, membersOf, present } from '../../format/kube/members.ts';
+import { itemsAt, itemsOf, membersOf, present } from '../../format/kube/members.ts';
 import type { RegistryKey } from '../../format/kube/registry.ts';
 import type { JsonObject, JsonValue } from '../../format/proto/json-ids.ts';
 
@@ -72,7 +72,7 @@ export function reasonToLeaveOut(
   const { persistentVolumeReclaimPolicy: policy, claimRef } = membersOf(object['spec']);
   if (isDeleted && kind === 'PersistentVolume' && policy === 'Delete' && claimRef !== undefined)
     return 'its disk was deleted with it, by the reclaim policy Delete';
-  const { name: ownName, labels, annotations, ownerReferences } = membersOf(object['metadata']);
+  const { name: ownName, labels, annotations } = membersOf(object['metadata']);
   const marks = { ...membersOf(labels), ...membersOf(annotations) };
   const isClusters =
     ownName === undefined ||
@@ -81,8 +81,12 @@ export function reasonToLeaveOut(
     MARKS_OF_CLUSTER.some((mark) => marks[mark] !== undefined);
   if (isClusters) return 'the cluster creates it';
   if (kind === undefined || !REMADE_BY_OWNER.has(resource)) return undefined;
-  if (itemsOf(ownerReferences).some(({ controller }) => controller === true)) return 'its owner recreates it';
+  if (hasController(object)) return 'its owner recreates it';
   return isFinished(object) ? 'it has finished and would run again' : undefined;
+}
+
+export function hasController(object: JsonObject): boolean {
+  return itemsAt(object, 'metadata.ownerReferences').some(({ controller }) => controller === true);
 }
 
 function isFinished(object: JsonObject): boolean {
@@ -94,7 +98,7 @@ function isFinished(object: JsonObject): boolean {
 }
 
 /** Annotations that would pass stale state to a controller. */
-const STALE_ANNOTATIONS = [
+export const STALE_ANNOTATIONS = [
   'control-plane.alpha.kubernetes.io/leader',
   'deployment.kubernetes.io/revision',
   'kubectl.kubernetes.io/last-applied-configuration',
@@ -154,7 +158,7 @@ const JOB_LABELS = [
 ];
 
 /** Returns the object without the named fields, or undefined if no fields remain. */
-function without(value: JsonValue | undefined, names: readonly string[]): JsonObject | undefined {
+export function without(value: JsonValue | undefined, names: readonly string[]): JsonObject | undefined {
   const members = Object.entries(membersOf(value)).filter(([name]) => !names.includes(name));
   return members.length === 0 ? undefined : Object.fromEntries(members);
 }

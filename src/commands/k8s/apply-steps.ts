@@ -4,6 +4,9 @@
  * Definitions and volumes are only created, and only if they are absent. An old definition in place of a live one would
  * drop fields of live objects. They lie in subfolders, which `kubectl apply -f` does not read. The other objects are
  * applied by the server, because kubectl would copy each into an annotation, which is limited to 256 kB.
+ *
+ * kubectl then owns every field, and the next upgrade of Helm would conflict with it. A patch therefore puts the stored
+ * `managedFields` back. To apply under Helm's name is no way out: Helm would then reset each field that its chart lacks.
  */
 import { argument, sh } from '../../base/text/shell.ts';
 import { step, type Step } from '../../base/text/step.ts';
@@ -14,10 +17,16 @@ export const PREREQUISITE_FOLDERS: ReadonlyMap<string | undefined, string> = new
   ['PersistentVolume', 'volumes'],
 ]);
 
+/** The subfolder with the `managedFields` of the applied objects. Each file names its object, and is a merge patch for it. */
+export const MANAGERS_FOLDER = 'managers';
+/** The suffix of such a file beside a definition or a volume. kubectl skips it when it reads the folder. */
+export const MANAGERS_SUFFIX = '.managers';
+
 interface Manifests {
   output: string;
   fileCount: number;
   prerequisiteCount: number;
+  managersFileCount: number;
   definitions: readonly string[];
   keptVolumes: readonly string[];
 }
@@ -27,6 +36,7 @@ export function planApplySteps({
   output,
   fileCount,
   prerequisiteCount,
+  managersFileCount,
   definitions,
   keptVolumes,
 }: Manifests): Step[] {
@@ -36,7 +46,7 @@ export function planApplySteps({
     steps.push(
       step(
         'Create the definitions and volumes that are absent, and leave the others as they are',
-        sh`for f in ${directory}/*/*.yaml; do kubectl get -f "$f" -o name 2>/dev/null || kubectl create -f "$f"; done`,
+        sh`for f in ${directory}/*/*.yaml; do kubectl get -f "$f" -o name 2>/dev/null || { ${CREATE}; }; done`,
       ),
     );
   if (definitions.length > 0)
@@ -55,9 +65,18 @@ export function planApplySteps({
     );
   if (fileCount > prerequisiteCount)
     steps.push(step('Apply the objects', sh`kubectl apply --server-side -f ${directory}`));
+  if (managersFileCount > 0)
+    steps.push(
+      step(
+        'Once they are applied, give their fields back to the managers that had them, such as Helm',
+        sh`for f in ${directory}/${argument(MANAGERS_FOLDER)}/*.json; do ${PATCH_MANAGERS}; done`,
+      ),
+    );
   return steps;
 }
 
+const CREATE = sh`kubectl create -f "$f" && kubectl patch -f "$f" --type merge --patch-file "$f"${argument(MANAGERS_SUFFIX)}`;
+const PATCH_MANAGERS = sh`kubectl patch -f "$f" --type merge --patch-file "$f"`;
 const IS_NOT_RELEASED = sh`[ "$(kubectl get pv "$v" -o 'jsonpath={.status.phase}')" != Released ]`;
 /** A released volume holds the uid of its deleted claim. Without that, it binds a new claim of the same name. */
 const FORGET_CLAIM = sh`kubectl patch pv "$v" -p '{"spec":{"claimRef":{"uid":null}}}'`;

@@ -41,7 +41,6 @@ const STATUSES = { complete: 'good', partial: 'damage', empty: 'failed' } as con
 
 /** Server-side apply rejects a duplicate variable or port, and a field that a newer definition has dropped. */
 const REFUSED_FILE_ADVICE = 'If a file is rejected as invalid, use kubectl create --validate=warn -f on it';
-const HELM_ADVICE = 'kubectl then owns the fields, so give the next upgrade of Helm 4 --server-side=false';
 
 export const k8sExtractCommand = defineOperation({
   name: 'k8s extract',
@@ -49,7 +48,7 @@ export const k8sExtractCommand = defineOperation({
   detail: [
     SELECTION_HELP,
     'The directory appears only when all its files are written. The definitions and the retained volumes that the objects need go into subfolders. Other cluster-wide objects that refer to them are named.',
-    'With --apply-ready, manifests keep only the fields needed to create the object, objects that the cluster generates are skipped, and the commands for kubectl are printed.',
+    'With --apply-ready, manifests keep only the fields needed to create the object, objects that the cluster generates are skipped, and the commands for kubectl are printed. The last one gives the fields back to their managers, such as Helm.',
     'Exits with 3 if an object cannot be read in full, such as an encrypted Secret without --encryption-config; the other manifests are still written. Exits with 1 if there is nothing to write.',
   ],
   operands: { usage: '<file|dir> [kind] [name]', min: 1, max: 3, upstream: 'own' },
@@ -77,11 +76,12 @@ export const k8sExtractCommand = defineOperation({
     const { revision, deletions, unreadable } = result;
     if (deletions) writeError(describeNothing(revision, deletions, call.flags.selector));
     writeError(describeUnknownFields(result.unknownFields));
-    damage.finish([call.operands[0]!, call.flags['missing-from'] ?? []].flat());
+    const found = damage.finish([call.operands[0]!, call.flags['missing-from'] ?? []].flat());
     if (!deletions || chooseFormat(call) !== 'simple') print(result);
     for (const kind of new Set(unreadable.map((object) => object.kind)))
       writeError(hintLines(UNREADABLE_HINTS[kind]));
-    return STATUSES[result.verdict];
+    const isUnsupported = unreadable.length > 0 && unreadable.every(({ kind }) => kind === 'unsupported');
+    return isUnsupported && found !== 'damage' ? 'unsupported' : STATUSES[result.verdict];
   },
 });
 
@@ -105,10 +105,9 @@ function extractText(result: K8sExtractResult, { flags }: CommandCall<typeof FLA
   const steps = flags['apply-ready'] ? planApplySteps(result) : [];
   text += steps.map(nextStepLines).join('');
   if (steps.length > 0 && fileCount > result.prerequisiteCount) text += stepLines(REFUSED_FILE_ADVICE);
-  if (steps.length > 0 && result.helmObjectCount > 0) text += stepLines(HELM_ADVICE);
   if (steps.length > 0 && !isOnlyDeleted && missingFrom === undefined)
     text += stepLines(
-      `That also sets objects that still exist back to this state, or reports a conflict. To leave them alone, extract with ${flagText('missing-from')} and a current backup`,
+      `An object that still exists keeps the fields that were added since, and a changed field can conflict. To leave such objects alone, extract with ${flagText('missing-from')} and a current backup. The command k8s diff ${flagText('revert')} undoes a change`,
     );
   if (result.referrersCommand === null) return text;
   return (

@@ -54,6 +54,8 @@ export interface K8sExtractResult extends Warned {
   definitions: readonly string[];
   /** Number of manifests in the folders `definitions` and `volumes`. They must be created, and never applied. */
   prerequisiteCount: number;
+  /** Number of patches in the folder `managers`, which put the stored `managedFields` back after the apply. */
+  managersFileCount: number;
   /** Number of manifests of objects that Helm manages. */
   helmObjectCount: number;
   /** Retained volumes that the extracted claims refer to. */
@@ -124,7 +126,14 @@ async function writeManifests(job: Extraction, context: Context): Promise<K8sExt
   await writer.finish();
   const referrers = await findReferrers(objects, writer.written, gone);
   const { written, leftOut, unreadable, unknownFields, definitions, prerequisiteCount, keptVolumes } = writer;
-  const manifests = { output, fileCount: written.size, definitions, prerequisiteCount, keptVolumes };
+  const manifests = {
+    output,
+    fileCount: written.size,
+    definitions,
+    prerequisiteCount,
+    managersFileCount: writer.managersFileCount,
+    keptVolumes,
+  };
   const isPartial = state.firstDamage() !== undefined || newer?.isDamaged || unreadable.size > 0;
   return {
     verdict: isPartial ? 'partial' : written.size > 0 ? 'complete' : 'empty',
@@ -149,7 +158,7 @@ async function writeManifests(job: Extraction, context: Context): Promise<K8sExt
 
 /** Returns the number of selected objects. The labels of an unreadable object are unknown, so it counts as selected. */
 async function writeSelected(
-  { objects, selection }: Extraction,
+  { objects, selection, options }: Extraction,
   writer: ManifestWriter,
   gone: GoneKeys | undefined,
   { notice }: Context,
@@ -160,7 +169,7 @@ async function writeSelected(
   for (const stored of gone ? listGone(objects, gone) : objects.live()) {
     if (objects.pacer.isDue()) await objects.pacer.yieldIfDue(count, 0, 'objects');
     if (!selection.matchesKey(stored.place)) continue;
-    const value = objects.decode(stored, 'served');
+    const value = objects.decode(stored, options.applyReady ? 'all' : 'served');
     if (value.object && !selection.matchesLabels(value.object)) continue;
     count++;
     await writer.add(stored, value);

@@ -48,7 +48,7 @@ export interface K8sGetItem {
   /** Size of the stored value. */
   sizeBytes: number;
   /** Form of the stored value. */
-  encoding: 'protobuf' | 'json' | 'encrypted' | 'text' | 'binary';
+  encoding: 'protobuf' | 'json' | 'cbor' | 'encrypted' | 'text' | 'binary';
   /** The object as the API server serves it, or null if it is encrypted or does not decode. */
   object: { [field: string]: unknown } | null;
   /** Fields omitted from `object` because this build does not know them. */

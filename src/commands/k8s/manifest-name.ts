@@ -34,7 +34,10 @@ const OTHERS = ORDER.findIndex((resources) => resources.length === 0);
 const STEM_MAX = 200;
 
 /** Returns a unique file name, such as `04_configmaps_shop_app-config.yaml`. */
-export function manifestName({ group = '', resource, kind, namespace, name }: RegistryKey): string {
+export function manifestName(
+  { group = '', resource, kind, namespace, name }: RegistryKey,
+  suffix = '.yaml',
+): string {
   const place = kind === undefined ? -1 : ORDER.findIndex((resources) => resources.includes(resource));
   const order = String(place === -1 ? OTHERS : place).padStart(2, '0');
   const type = kind === undefined && group !== '' ? `${resource}.${group}` : resource;
@@ -42,9 +45,9 @@ export function manifestName({ group = '', resource, kind, namespace, name }: Re
   // capital letters are escaped, because some file systems reject colons or ignore case.
   const parts = [order, type, ...(namespace === undefined ? [] : [namespace]), name];
   const stem = parts.join('_').replaceAll(/[^a-z0-9._-]/g, escapeCharacter);
-  if (stem.length <= STEM_MAX) return `${stem}.yaml`;
+  if (stem.length <= STEM_MAX) return stem + suffix;
   const mark = crc32c(Buffer.from(stem)).toString(16).padStart(8, '0');
-  return `${stem.slice(0, STEM_MAX)}~${mark}.yaml`;
+  return `${stem.slice(0, STEM_MAX)}~${mark}${suffix}`;
 }
 
 function escapeCharacter(character: string): string {

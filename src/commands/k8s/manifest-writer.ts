@@ -2,7 +2,8 @@
 import type { StagedDirectory } from '../../base/fs/staging.ts';
 import type { Context } from '../../context.ts';
 import { servedDefinition } from '../../format/kube/definition.ts';
-import { textAt } from '../../format/kube/members.ts';
+import { toIndentedJson } from '../../format/kube/json.ts';
+import { membersOf, textAt } from '../../format/kube/members.ts';
 import type { RegistryKey } from '../../format/kube/registry.ts';
 import { qualifiedName } from '../../format/kube/resources.ts';
 import { parseSelector } from '../../format/kube/selector.ts';
@@ -10,7 +11,7 @@ import type { KubeValue } from '../../format/kube/value.ts';
 import type { JsonObject } from '../../format/proto/json-ids.ts';
 import { toYaml } from '../../format/yaml.ts';
 import { applyReady, reasonToLeaveOut } from './apply-ready.ts';
-import { PREREQUISITE_FOLDERS } from './apply-steps.ts';
+import { MANAGERS_FOLDER, MANAGERS_SUFFIX, PREREQUISITE_FOLDERS } from './apply-steps.ts';
 import { DEFINITIONS_FOLDER } from './catalog.ts';
 import type { DeletedKey } from './deleted-keys.ts';
 import { manifestName } from './manifest-name.ts';
@@ -54,6 +55,7 @@ export class ManifestWriter {
   readonly definitions: string[] = [];
   readonly keptVolumes: string[] = [];
   prerequisiteCount = 0;
+  managersFileCount = 0;
   helmObjectCount = 0;
   readonly #objects: KubeObjects;
   readonly #staged: StagedDirectory;
@@ -122,6 +124,7 @@ export class ManifestWriter {
       name: `${folder ?? '.'}/${manifestName(place)}`,
       content: Buffer.from(toYaml(manifest)),
     });
+    if (this.#options.isApplyReady) this.#writeManagers(servedDefinition(object), place);
     this.written.set(key, place);
     if (folder !== undefined) this.prerequisiteCount++;
     if (isManagedByHelm(object)) this.helmObjectCount++;
@@ -129,6 +132,22 @@ export class ManifestWriter {
     for (const field of unknownFields) this.unknownFields.add(field);
     if (unknownFields.length > 0)
       this.unreadable.set(key, { key, kind: 'unknown-fields', reason: 'written without its unknown fields' });
+  }
+
+  /** Writes the patch that puts the stored `managedFields` back. The step that creates a prerequisite always needs one. */
+  #writeManagers({ apiVersion, kind, metadata }: JsonObject, place: RegistryKey): void {
+    const { name, namespace, managedFields } = membersOf(metadata);
+    const folder = PREREQUISITE_FOLDERS.get(place.kind);
+    if (folder === undefined && managedFields === undefined) return;
+    if (folder === undefined) this.managersFileCount++;
+    const patch = { apiVersion, kind, metadata: { name, namespace, managedFields } };
+    this.#unwritten.push({
+      name:
+        folder === undefined
+          ? `${MANAGERS_FOLDER}/${manifestName(place, '.json')}`
+          : `${folder}/${manifestName(place)}${MANAGERS_SUFFIX}`,
+      content: Buffer.from(toIndentedJson(patch)),
+    });
   }
 
   #notePrerequisites(place: RegistryKey): void {

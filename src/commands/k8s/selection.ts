@@ -1,4 +1,4 @@
-/** The one selector of `k8s get`, `k8s extract` and `k8s deleted`: kind, name, namespace and labels. */
+/** The one selector of the `k8s` commands: kind, name, namespace and labels. */
 import { argument, option, sh, type ShellText } from '../../base/text/shell.ts';
 import { CorruptError, ToolError, UsageError } from '../../errors.ts';
 import type { RegistryKey } from '../../format/kube/registry.ts';
@@ -34,6 +34,15 @@ interface Term {
   name: string | undefined;
 }
 
+/** A name can have commas, but no slash. So after a name, only a comma before another `KIND/` separates. */
+function splitTerms(kinds: string): string[] {
+  const slash = kinds.indexOf('/');
+  if (slash === -1) return kinds.split(',');
+  const firstNamed = kinds.lastIndexOf(',', slash) + 1;
+  const unnamed = kinds.slice(0, firstNamed).split(',').slice(0, -1);
+  return [...unnamed, ...kinds.slice(firstNamed).split(/,(?=[^,/]*\/)/)];
+}
+
 export class Selection {
   readonly namespace: string | undefined;
   readonly #options: SelectionOptions;
@@ -53,7 +62,7 @@ export class Selection {
     this.namespace = options.allNamespaces ? undefined : options.namespace;
     this.#options = options;
     this.#matchesLabels = selector === undefined ? undefined : parseSelector(selector);
-    this.#terms = (kind?.split(',') ?? []).map((term) => {
+    this.#terms = (kind === undefined ? [] : splitTerms(kind)).map((term) => {
       const [word = '', ownName = name] = term.split(/\/(.*)/s);
       return { word, name: ownName };
     });
@@ -83,7 +92,7 @@ export class Selection {
   }
 
   /** Looks the kinds up. Call it before {@link matchesKey}. Throws `kube.kind` for an unknown one. */
-  resolve({ state }: KubeObjects, { resources, unreadable }: Catalog): void {
+  resolve({ state }: Pick<KubeObjects, 'state'>, { resources, unreadable }: Catalog): void {
     for (const { word, name } of this.#terms) {
       const found = resolveResources(word, [...resources.values()]);
       for (const key of found.map(qualifiedName))
@@ -124,7 +133,11 @@ export class Selection {
   /** Returns the selection as the words of a command, optionally with another namespace. */
   toWords(namespace: string | null | undefined = this.namespace): ShellText {
     const { kind, name, selector } = this.#options;
-    const operands = [kind, name].flatMap((word) => (word === undefined ? [] : argument(word)));
+    // A word that begins with a dash would be read as a flag.
+    const words = name?.startsWith('-')
+      ? [this.#terms.map(({ word }) => `${word}/${name}`).join(',')]
+      : [kind, name];
+    const operands = words.flatMap((word) => (word === undefined ? [] : argument(word)));
     return sh`${[operands, namespaceFlag(namespace), formatFlags({ selector })]}`;
   }
 }

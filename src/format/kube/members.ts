@@ -1,5 +1,6 @@
 /** Lenient accessors for untrusted JSON. A value of an unexpected type is treated as empty. */
 import type { JsonObject, JsonValue } from '../proto/json-ids.ts';
+import { isObject } from '../proto/member-json.ts';
 
 export function membersOf(value: JsonValue | undefined): JsonObject {
   return isObject(value) ? value : {};
@@ -8,10 +9,6 @@ export function membersOf(value: JsonValue | undefined): JsonObject {
 /** Returns the objects in a list. */
 export function itemsOf(value: JsonValue | undefined): JsonObject[] {
   return Array.isArray(value) ? value.filter(isObject) : [];
-}
-
-function isObject(value: JsonValue | undefined): value is JsonObject {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
 }
 
 /** Returns a copy without the undefined properties. */

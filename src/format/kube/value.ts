@@ -16,7 +16,7 @@ import { kubeMessage } from './schema.ts';
 
 /** Type and name of an object, without its body. */
 export interface KubeHead {
-  encoding: 'protobuf' | 'json' | 'encrypted' | 'text' | 'binary';
+  encoding: 'protobuf' | 'json' | 'cbor' | 'encrypted' | 'text' | 'binary';
   /** For example `apps/v1`. */
   apiVersion?: string;
   kind?: string;
@@ -52,6 +52,8 @@ export interface KubeValue extends KubeHead {
 }
 
 const PROTOBUF_MAGIC = 'k8s\0';
+/** The self-described tag, with which an API server begins CBOR. */
+const CBOR_MAGIC = '\xd9\xd9\xf7';
 const OPENING_BRACE = 0x7b;
 
 /** apimachinery `runtime.Unknown`. */
@@ -84,7 +86,7 @@ export function decodeKubeletVersion(value: Uint8Array): string {
 /** Decodes a value completely. `object` may lack what lies outside the kept part. */
 export function decodeKubeValue(value: Uint8Array, kept?: KeptPart): KubeValue {
   const decoded = decode(value, { isWhole: true, kept });
-  if (decoded.problem === undefined && decoded.encoding !== 'binary') return decoded;
+  if (decoded.problem === undefined && !['binary', 'cbor'].includes(decoded.encoding)) return decoded;
   // The fields end at the first malformed one, so none of them does not mean an empty object.
   const { fields = [], ...head } = decoded;
   return { ...head, ...(fields.length > 0 && { fields }), stored: base64(value) };
@@ -101,7 +103,7 @@ export function decodeKubeHead(value: Uint8Array): KubeHead {
  */
 export function isMalformedKubeValue(value: Uint8Array): boolean {
   const { encoding, problem } = decode(value, { isWhole: true });
-  return encoding === 'protobuf' ? problem !== undefined : encoding !== 'json';
+  return encoding === 'protobuf' ? problem !== undefined : !['json', 'cbor'].includes(encoding);
 }
 
 interface Depth {
@@ -113,6 +115,7 @@ function decode(value: Uint8Array, depth: Depth): KubeValue {
   const { isWhole } = depth;
   const start = latin1(value, 0, Math.min(value.length, PROTOBUF_MAGIC.length));
   if (start === PROTOBUF_MAGIC) return decodeProtobuf(value.subarray(PROTOBUF_MAGIC.length), depth);
+  if (start.startsWith(CBOR_MAGIC)) return { encoding: 'cbor' };
   if (isEncrypted(value)) return describeEncrypted(value);
   const object = value[0] === OPENING_BRACE ? parseObject(value) : undefined;
   if (object) return { encoding: 'json', ...headOf(object), ...(isWhole ? { object } : {}) };

@@ -48,6 +48,10 @@ interface DiffStatesOptions extends KeySelectionOptions {
   /** Receives each change. Returns false to stop. */
   onItem: (change: KeyDifference) => boolean | Promise<boolean>;
   printer?: DiffObserver;
+  /** Receives the open sides before the first change, so that a view can read their values. */
+  onOpen?: (before: Side, after: Side) => Promise<void>;
+  /** Whether to leave out the users and roles. */
+  skipsAuth?: boolean;
 }
 
 export interface DiffReport extends ChangeCounts {
@@ -79,7 +83,10 @@ export async function diffStates(
     context,
     async (before, after, { pairs, untouchedCount }) => {
       options.printer?.begin(describe(before), describe(after));
-      const auth = findAuthChanges([before, after], { ...options, until: sides.before.until }, context);
+      await options.onOpen?.(before, after);
+      const auth = options.skipsAuth
+        ? undefined
+        : findAuthChanges([before, after], { ...options, until: sides.before.until }, context);
       for (const change of auth ?? []) options.onAuthChange?.(change);
       const compareKey = comparison(before.state, after.state, { ignoreLease: options.ignoreLease, details });
       const pacer = new Pacer({ signal: context.signal, progress: context.progress?.('comparing') });

@@ -3,7 +3,7 @@ import { fromLatin1, latin1, prefixEnd } from '../../base/bytes/order.ts';
 import { Pacer } from '../../base/work/pacer.ts';
 import { checkSize } from '../../check/database.ts';
 import type { Context } from '../../context.ts';
-import { type Finding, ToolError } from '../../errors.ts';
+import { ToolError } from '../../errors.ts';
 import {
   parseRegistryKey,
   REGISTRY_PREFIX,
@@ -15,7 +15,7 @@ import { decodeKubeValue, type KubeValue } from '../../format/kube/value.ts';
 import { findRegistryPrefix } from '../api-servers.ts';
 import { readState, type State, type StateOptions } from '../../recovery/state.ts';
 import { KeyDirectory, type KeyEntry } from '../../store/mvcc/key-directory.ts';
-import { explainUnreadable, UNREADABLE_HINTS } from './unreadable.ts';
+import { unreadableFinding } from './unreadable.ts';
 
 /** An object's key and location, without its value. */
 export interface StoredObject {
@@ -35,21 +35,29 @@ export async function readKubeObjects<T>(
   context: Context,
   read: (objects: KubeObjects) => Promise<T>,
 ): Promise<T> {
-  return await readState(path, options, context, async (state) => {
-    const { disk, signal, notice, progress } = context;
-    const pacer = new Pacer({ signal, progress: progress?.('reading') });
-    const from = Buffer.from(registryRoot(options.registryPrefix ?? ''));
-    const range = { from, to: prefixEnd(from) };
-    using directory = await KeyDirectory.read(state.rows, { disk, pacer, range, report: state.report });
-    const prefix =
-      options.registryPrefix ?? (await findRegistryPrefix(state, directory, pacer)) ?? REGISTRY_PREFIX;
-    if (options.registryPrefix === undefined && prefix !== REGISTRY_PREFIX)
-      notice?.(
-        `reading the objects under ${prefix}${prefix === '/kubernetes.io' ? OPENSHIFT_NOTE : ''}`,
-        'routine',
-      );
-    return await read(new KubeObjects(state, directory, prefix, pacer));
-  });
+  return await readState(path, options, context, (state) => listKubeObjects(state, options, context, read));
+}
+
+/** Like {@link readKubeObjects}, for a state that is open. */
+export async function listKubeObjects<T>(
+  state: State,
+  options: { registryPrefix?: string | undefined },
+  context: Context,
+  read: (objects: KubeObjects) => Promise<T>,
+): Promise<T> {
+  const { disk, signal, notice, progress } = context;
+  const pacer = new Pacer({ signal, progress: progress?.('reading') });
+  const from = Buffer.from(registryRoot(options.registryPrefix ?? ''));
+  const range = { from, to: prefixEnd(from) };
+  using directory = await KeyDirectory.read(state.rows, { disk, pacer, range, report: state.report });
+  const prefix =
+    options.registryPrefix ?? (await findRegistryPrefix(state, directory, pacer)) ?? REGISTRY_PREFIX;
+  if (options.registryPrefix === undefined && prefix !== REGISTRY_PREFIX)
+    notice?.(
+      `reading the objects under ${prefix}${prefix === '/kubernetes.io' ? OPENSHIFT_NOTE : ''}`,
+      'routine',
+    );
+  return await read(new KubeObjects(state, directory, prefix, pacer));
 }
 
 /** The objects of one API server. A *path* is a key without the registry prefix, in `latin1`, such as `pods/shop/web`. */
@@ -124,16 +132,6 @@ export class KubeObjects {
 
   /** Reports a finding for a value without an object. */
   reportUnreadable(key: string, value: KubeValue): void {
-    const { kind, reason } = explainUnreadable(key, value);
-    const isEncrypted = kind === 'encrypted' || kind === 'kms';
-    const finding: Finding = {
-      code: isEncrypted ? 'kube.encrypted' : 'proto.malformed',
-      severity: 'lossy',
-      where: { file: this.state.path },
-      message: `${key}: ${reason}${isEncrypted ? `; ${UNREADABLE_HINTS[kind]}` : ''}`,
-      // A client can have stored these bytes, so `verify` does not object to them.
-      affects: 'call',
-    };
-    this.state.report(finding);
+    this.state.report(unreadableFinding(this.state.path, key, value));
   }
 }

@@ -15,6 +15,8 @@ export class DamageReport {
   readonly #shownCounts = new Map<string, number>();
   readonly #hiddenCounts = new Map<ErrorCode, number>();
   #damageCount = 0;
+  /** Number of those findings that only name an encoding that is not supported. */
+  #unsupportedCount = 0;
   /** False if all that was skipped is sound, like an encrypted object. */
   #hasDamagedFile = false;
   /** Whether the SHA-256 shows a change, which can lie in any value. */
@@ -30,6 +32,7 @@ export class DamageReport {
   readonly sink: FindingSink = (finding) => {
     const { severity, code, message, where } = finding;
     if (countsAsDamage({ severity })) this.#damageCount++;
+    if (code === 'kube.unsupported') this.#unsupportedCount++;
     this.#hasDamagedFile ||= severity !== 'note' && affectedBy(finding) !== 'call';
     this.#hasChangedByte ||= code === 'backup.digest';
     // A note must not hide damage that has the same code.
@@ -58,6 +61,6 @@ export class DamageReport {
     const command = sh`etcdkit ${check} ${[paths].flat().map(this.#nameInput).map(argument)}`;
     const canCheck = check !== '' && this.#hasDamagedFile;
     writeError(hintLines(canCheck ? step(`${shown}; to see all damage`, command) : shown));
-    return 'damage';
+    return this.#unsupportedCount === this.#damageCount ? 'unsupported' : 'damage';
   }
 }

@@ -195,7 +195,10 @@ test('does not offer a volume whose disk was deleted with it', async (t) => {
   ]);
   const cwd = scratch(t);
   runPrinted(incident!.command!, cwd);
-  assert.match(readdirSync(join(cwd, 'cluster-3', 'volumes')).join(), /^[^,]*kept[^,]*$/);
+  assert.deepEqual(readdirSync(join(cwd, 'cluster-3', 'volumes')), [
+    '07_persistentvolumes_kept.yaml',
+    '07_persistentvolumes_kept.yaml.managers',
+  ]);
 });
 
 test('does not take the write that a compaction has left for the start of a deletion', async (t) => {

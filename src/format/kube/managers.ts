@@ -1,0 +1,67 @@
+/** Finds in `metadata.managedFields` who has changed an object. Source: structured-merge-diff, package `fieldpath`. */
+import { isDeepStrictEqual } from 'node:util';
+import { CorruptError } from '../../errors.ts';
+import { type JsonObject, type JsonValue, parseJson } from '../proto/json-ids.ts';
+import { isObject } from '../proto/member-json.ts';
+import { itemsOf, membersOf, textAt } from './members.ts';
+
+/** A client that has written fields of an object. */
+export interface FieldManager {
+  /** The name that the client gave, such as `helm` or `kubectl-edit`. */
+  name: string;
+  /** The part of the API that it used, such as `scale`. Null for the object itself. */
+  subresource: string | null;
+  /** Time of its last change to the object. The API server records none for `scale`. */
+  changedAt: string | null;
+}
+
+/** A version of an object. */
+export interface ManagedObject {
+  /** The fields that are compared. */
+  fields: JsonObject;
+  managedFields: readonly JsonObject[];
+}
+
+/**
+ * Returns the managers that own a changed value, or that have written since. A client that only removes fields leaves
+ * no entry.
+ */
+export function findManagers(before: ManagedObject | undefined, after: ManagedObject): FieldManager[] {
+  const identify = (entry: JsonObject): string =>
+    ['manager', 'operation', 'subresource', 'time'].map((name) => textAt(entry, name)).join('\n');
+  const earlier = new Set(before?.managedFields.map(identify));
+  const hasWritten = (entry: JsonObject): boolean =>
+    entry['subresource'] !== 'status' && !earlier.has(identify(entry));
+  return after.managedFields
+    .filter((entry) => hasWritten(entry) || ownsChange(entry['fieldsV1'], before?.fields, after.fields))
+    .map((entry) => ({
+      name: textAt(entry, 'manager'),
+      subresource: textAt(entry, 'subresource') || null,
+      changedAt: textAt(entry, 'time') || null,
+    }));
+}
+
+function ownsChange(
+  owned: JsonValue | undefined,
+  before: JsonValue | undefined,
+  after: JsonValue | undefined,
+): boolean {
+  if (after === undefined) return false;
+  const parts = Object.entries(membersOf(owned));
+  // The owner of an object need not own its members.
+  if (parts.length === 0) return !isObject(after) && !isDeepStrictEqual(before, after);
+  return parts.some(([part, inner]) => ownsChange(inner, selectPart(before, part), selectPart(after, part)));
+}
+
+/** `f:NAME` selects a member, and `k:JSON` the item of a list that has these members. */
+function selectPart(value: JsonValue | undefined, part: string): JsonValue | undefined {
+  if (part.startsWith('f:')) return membersOf(value)[part.slice(2)];
+  if (!part.startsWith('k:')) return undefined;
+  try {
+    const keys = Object.entries(membersOf(parseJson(part.slice(2))));
+    return itemsOf(value).find((item) => keys.every(([name, key]) => item[name] === key));
+  } catch (error) {
+    if (error instanceof CorruptError) return undefined;
+    throw error;
+  }
+}
