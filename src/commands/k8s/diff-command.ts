@@ -15,6 +15,7 @@ const FLAGS = {
   kind: { ...SELECTION_FLAGS.kind, position: 2 },
   name: { ...SELECTION_FLAGS.name, position: 3 },
   until: { ...SHARED_FLAGS.until, text: 'Read <old> at a revision, index:N, before-delete:KEY or a time' },
+  backups: SHARED_FLAGS.backups,
   'show-status': {
     kind: 'boolean',
     text: 'Also compare status, and the annotations with the state of tools',
