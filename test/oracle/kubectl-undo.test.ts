@@ -5,7 +5,14 @@ import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { scratch } from '../support/scratch.ts';
 import { ControlPlane, skipWithoutKubernetes as skip } from './control-plane.ts';
-import { endpointStatus, type EtcdServer, snapshotSave, startAlone, succeeded } from './etcd.ts';
+import {
+  compactPhysically,
+  endpointStatus,
+  type EtcdServer,
+  snapshotSave,
+  startAlone,
+  succeeded,
+} from './etcd.ts';
 
 /** The chart leaves the replicas and the volume to others. */
 const TEMPLATES = `
@@ -159,6 +166,23 @@ describe('undoing a change', { skip }, () => {
     await run(listSteps(text));
     await run(listSteps(await run(/^ {2}etcdkit .*/m.exec(text)![0])));
     assert.equal(await show('roles -l !edited', '{.items[*].metadata.name}'), '-c, cn=a,ou=b gone,pods');
+  });
+
+  test('undoes changes on a running member after a compaction', async () => {
+    const setMode = (mode: string): string =>
+      `kubectl patch cm kept -n past -p '{"data": {"mode": "${mode}"}}'`;
+    await run('mkdir backups\nkubectl create namespace past\nkubectl create configmap kept -n past');
+    await snapshotSave(etcd, join(home, 'backups/night.db'));
+    await run(`${setMode('good')}\nkubectl create configmap lost -n past --from-literal mode=new`);
+    const { revision } = (await endpointStatus(etcd)).header;
+    await run(`${setMode('bad')}\nkubectl delete cm lost -n past`);
+    await compactPhysically(etcd, (await endpointStatus(etcd)).header.revision);
+    const text = await run(
+      `etcdkit k8s diff etcd etcd -n past --until ${revision} --backups backups --revert -o past`,
+    );
+    await run(listSteps(text));
+    await run(listSteps(await run(/^ {2}etcdkit .*/m.exec(text)![0])));
+    assert.equal(await show('cm kept lost -n past', '{.items[*].data.mode}'), 'good new');
   });
 
   test('Helm upgrades a release after the patch', async () => {

@@ -8,6 +8,7 @@ import { parseRegistryKey } from '../../format/kube/registry.ts';
 import { qualifiedName } from '../../format/kube/resources.ts';
 import { decodeKubeValue } from '../../format/kube/value.ts';
 import type { JsonObject } from '../../format/proto/json-ids.ts';
+import { parseSide } from '../../inspect/diff/side-name.ts';
 import type { Side } from '../../inspect/diff/sides.ts';
 import { diffStates, type KeyDifference } from '../../inspect/diff/states.ts';
 import { listKubeObjects } from '../../inspect/kube/objects.ts';
@@ -17,6 +18,7 @@ import type { KeyEntry } from '../../store/mvcc/key-directory.ts';
 import { flagText } from '../../ui/flags.ts';
 import type { Warned } from '../../ui/options.ts';
 import { type RevisionOptions, toStateOptions } from '../../ui/state-options.ts';
+import { assertPointFor } from '../../ui/until.ts';
 import { type Catalog, readCatalog } from './catalog.ts';
 import type { LeftOut } from './manifest-writer.ts';
 import {
@@ -79,6 +81,7 @@ export async function k8sDiff(
   context: Context,
 ): Promise<K8sDiffResult> {
   const selection = new Selection(options);
+  assertPointFor({ ...options, rev: parseSide(before).revision || parseSide(after).revision });
   const output = chooseOutput(options, selection);
   using staged = output === undefined ? undefined : stageDirectory(context.disk, output);
   const writer = staged && new RevertWriter(staged, output!);

@@ -16,6 +16,7 @@ const TESTS = flagEffectTests(
     'all-namespaces': [`${LINE} -n default`, '-A', /^- deployments/m],
     selector: [LINE, '-l app=absent', /^- deployments/m],
     until: ['k8s diff cluster.db cluster.db', '--until 312', /^- deployments/m],
+    backups: ['k8s diff cluster.db cluster.db', '--backups cluster.db', /--backups needs/],
     'show-status': [EDIT, '--show-status', /status\.length/],
     'show-generated': [LINE, '--show-generated', /^- events/m],
     'show-secrets': [EDIT, '--show-secrets', /bmV3/],
