@@ -83,7 +83,7 @@ const FORMS: Record<string, (folder: string) => string | undefined> = {
 /** The servers print no JSON, `member install` needs a host, and `check disk` reads no input. */
 const EXEMPT = ['serve', 'k8s serve', 'member install', 'check disk'];
 
-const SAMPLE_INPUT = /\.(?:db|etcd|snap)$|^\/var\/(?:lib|backups)\/etcd$/;
+const SAMPLE_INPUT = /\.(?:db|etcd|snap)$|^\/var\/lib\/etcd$/;
 
 /** Returns the first example that has an input and needs no server, with its paths below the working directory. */
 function lineOf({ name, examples, flags }: Command): { argv: string[]; form: string } | undefined {

@@ -9,6 +9,7 @@ const TESTS = flagEffectTests(diffCommand, {
   namespace: [DIFF, '-n shop', /no Kubernetes objects/],
   'registry-prefix': [`${DIFF} -n shop`, '--registry-prefix /other', /under \/other/],
   until: ['diff backup.db backup.db', '--until 12', /^- key3$/m],
+  backups: ['diff data@5 data', '--backups backup.db', /was compacted/],
   'encryption-config': [DIFF, '--encryption-config absent.yaml', /absent\.yaml/],
   'ignore-lease': 'commands/diff/diff.gate.test.ts',
   values: ['diff backup.db@17 backup.db', '--values', /"1" → "2"/],

@@ -46,6 +46,7 @@ for (const name of readdirSync(EXPECTED)) {
 
 const TESTS = flagEffectTests(hashkvCommand, {
   rev: ['hashkv backup.db', '--rev 13', /2104891059/],
+  backups: ['hashkv data --rev 5', '--backups backup.db', /was compacted/],
   quiet: ['hashkv backup.db', '--quiet', /^hash/m],
 });
 for (const [title, run] of TESTS) test(title, run);

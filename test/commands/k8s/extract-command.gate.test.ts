@@ -19,6 +19,7 @@ const TESTS = flagEffectTests(
     deleted: [`${LINE} --rev 312`, '--deleted', /^file .*coredns/m],
     rev: [LINE, '--rev 312', /^file .*db-0/m],
     until: [LINE, '--until 312', /^file .*db-0/m],
+    backups: ['k8s extract data -o out --rev 5', '--backups backup.db', /was compacted/],
     'encryption-config': [LINE, '--encryption-config absent.yaml', /absent\.yaml/],
     'registry-prefix': [LINE, '--registry-prefix /other', /no key begins with \/other/],
     'wal-dir': ['k8s extract data -o out', '--wal-dir absent', /no WAL at absent/],

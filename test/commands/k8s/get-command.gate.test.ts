@@ -16,6 +16,7 @@ const TESTS = flagEffectTests(
     'show-managed-fields': [`${LINE} ns default`, '--show-managed-fields', /managedFields/],
     rev: [LINE, '--rev 312', /db-0/],
     until: [LINE, '--until 312', /db-0/],
+    backups: ['k8s get data pods --rev 5', '--backups backup.db', /was compacted/],
     'encryption-config': [LINE, '--encryption-config absent.yaml', /absent\.yaml/],
     'registry-prefix': [LINE, '--registry-prefix /other', /no key begins with \/other/],
     'wal-dir': ['k8s get data', '--wal-dir absent', /no WAL at absent/],

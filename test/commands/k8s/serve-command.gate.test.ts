@@ -15,6 +15,7 @@ const TESTS = flagEffectTests(
   {
     rev: [LINE, '--rev 999', /in the future/],
     until: [LINE, '--until 999', /in the future/],
+    backups: ['k8s serve data --rev 5', '--backups absent.db', /was compacted/],
     'encryption-config': [LINE, '--encryption-config absent.yaml', /absent\.yaml/],
     'registry-prefix': [LINE, '--registry-prefix /other', /no key begins with \/other/],
     'wal-dir': ['k8s serve data true', '--wal-dir absent', /no WAL at absent/],

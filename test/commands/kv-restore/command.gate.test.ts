@@ -14,6 +14,7 @@ const TESTS = flagEffectTests(
     host: ['kv restore backup.db key1 --root disk', '--host', /another\s+machine/],
     rev: [LINE, '--rev 1000', /cannot connect/],
     until: [LINE, '--until before-delete:key3', /reading at revision 12/],
+    backups: ['kv restore data key1 --rev 5 --endpoints 127.0.0.1:0', '--backups backup.db', /was compacted/],
     if: [LINE, '--if unchanged', /needs --preview-rev/],
     'preview-rev': [`${LINE} --if unchanged`, '--preview-rev 1', /needs --preview-rev/],
     'dry-run': [`${LINE} --if unchanged`, '--dry-run', /needs --preview-rev/],

@@ -9,6 +9,7 @@ const TESTS = flagEffectTests(kvGetCommand, {
   'from-key': ['kv get backup.db key', '--from-key', /^txn1$/m],
   rev: [KEYS, '--rev 12', /^key3$/m],
   until: [KEYS, '--until 12', /^key3$/m],
+  backups: ['kv get data key1 --rev 5', '--backups backup.db', /was compacted/],
   'wal-dir': ['kv get data key1', '--wal-dir absent', /no WAL at absent/],
   limit: [KEYS, '--limit 1', /^key2$/m],
   order: [`${KEYS} --limit 1`, '--order descend', /^key8$/m],

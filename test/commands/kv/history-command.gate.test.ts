@@ -11,6 +11,7 @@ const TESTS = flagEffectTests(kvHistoryCommand, {
   'to-rev': [KEY, '--to-rev 17', /version 2/],
   rev: [KEY, '--rev 17', /version 2/],
   until: [KEY, '--until 17', /version 2/],
+  backups: ['kv history data key1 --rev 5', '--backups backup.db', /was compacted/],
   'encryption-config': [KEY, '--encryption-config absent.yaml', /absent\.yaml/],
   'wal-dir': ['kv history data afterc', '--wal-dir absent', /no WAL at absent/],
 });

@@ -10,6 +10,7 @@ const TESTS = flagEffectTests(
     depth: ['kv ls cluster.db', '--depth 2', / pods\/$/m],
     rev: ['kv ls backup.db', '--rev 12', /key3/],
     until: ['kv ls backup.db', '--until 12', /key3/],
+    backups: ['kv ls data --rev 5', '--backups backup.db', /was compacted/],
     'wal-dir': ['kv ls data', '--wal-dir absent', /no WAL at absent/],
   },
   { prepare: copyCluster },

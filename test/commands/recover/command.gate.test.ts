@@ -26,6 +26,7 @@ const TESTS = flagEffectTests(
   {
     output: ['recover backup.db', '-o rescued.db', /^file rescued\.db$/m],
     until: ['recover backup.db', '--until 15', /up to revision 15/],
+    backups: ['recover data --until 5', '--backups absent.db', /absent\.db/],
     'keep-tail': ['recover tail', '--keep-tail', /up to revision 2\b/],
     lost: ['recover cut.db', '--lost lost.jsonl', /^file lost\.jsonl$/m],
     exclude: ['recover backups', '--exclude a.db', /a\.db is skipped/],
