@@ -1,13 +1,5 @@
 /** The answer to a point that the data directory of a member has compacted. */
-import {
-  argument,
-  option,
-  sh,
-  shellQuote,
-  type ShellText,
-  type ShellWord,
-  withOperands,
-} from '../base/text/shell.ts';
+import { argument, literalWords, option, sh, type ShellText, withOperands } from '../base/text/shell.ts';
 import { hintSteps, step } from '../base/text/step.ts';
 import { findMemberDir } from '../datadir/paths.ts';
 import { ToolError } from '../errors.ts';
@@ -44,6 +36,6 @@ function repeatWith(
   });
   const after = words.slice(dashAt);
   const before = operands.slice(0, operands.length - after.length);
-  const rest = after.length > 0 ? [sh`--`, after.map((word) => shellQuote(word) as ShellWord)] : [];
+  const rest = after.length > 0 ? sh`-- ${literalWords(after)}` : [];
   return sh`etcdkit ${[path.map(argument), withOperands(before, [given, option('backups', folder)]), rest]}`;
 }

@@ -1,6 +1,5 @@
 /** Copies the files of a running member to a temporary directory, without a connection to it. */
 import { join } from 'node:path';
-import { removeTree } from '../base/fs/staging.ts';
 import { CHANGED, retryIfChanged } from '../datadir/changing-files.ts';
 import { memberDatabasePath } from '../datadir/paths.ts';
 import { type ErrorCode, ToolError } from '../errors.ts';
@@ -11,7 +10,8 @@ import { writeConsistentCopy } from '../input/consistent-copy.ts';
 import { OpenedInput } from '../input/input.ts';
 import { Scratch } from '../input/scratch.ts';
 import { changedWhileRead } from '../store/database.ts';
-import { copyStart } from './running-member.ts';
+import { removeTree } from '../base/fs/remove-tree.ts';
+import { copyStart } from './copy-start.ts';
 
 const DIRECTORY_MODE = 0o700;
 /** etcd can purge a segment during the copy, or be in the middle of a write. */

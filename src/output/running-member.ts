@@ -3,9 +3,6 @@
  * copied up to its last complete record.
  */
 import { basename, join } from 'node:path';
-import { extentChunks } from '../base/fs/chunks.ts';
-import { openFile } from '../base/fs/source.ts';
-import { removeTree } from '../base/fs/staging.ts';
 import { Pacer } from '../base/work/pacer.ts';
 import type { EndpointOptions } from '../client/with-client.ts';
 import { CorruptError, type ToolError } from '../errors.ts';
@@ -18,7 +15,9 @@ import { listRenamedSegments } from '../input/member-files.ts';
 import { CHANGED, retryIfChanged } from '../datadir/changing-files.ts';
 import { chooseMemberFiles, type WalSummary, summarizeWal } from '../datadir/needed-files.ts';
 import { readSchemaLeniently } from '../datadir/schema-reader.ts';
+import { removeTree } from '../base/fs/remove-tree.ts';
 import { receiveBackup } from './fetch.ts';
+import { copyStart } from './copy-start.ts';
 
 const FILE_MODE = 0o600;
 const DIRECTORY_MODE = 0o700;
@@ -158,27 +157,4 @@ function endFor(
   }
   const { file, offset, verdict } = reader.end!;
   return { file, offset, reason: END_REASONS[verdict] };
-}
-
-/** Copies the first `sizeBytes` bytes, or the whole file. Returns the number of bytes omitted, which are zeros with `keepsSize`. */
-export async function copyStart(
-  from: string,
-  to: string,
-  { sizeBytes, keepsSize }: { sizeBytes?: number | undefined; keepsSize?: boolean },
-  { disk, signal }: Context,
-): Promise<number> {
-  using source = openFile(from);
-  const size = sizeBytes ?? source.size;
-  const fd = disk.create(to, FILE_MODE);
-  try {
-    let at = 0;
-    for await (const chunk of extentChunks(source, { to: size, signal })) {
-      disk.write(fd, chunk, at);
-      at += chunk.length;
-    }
-    if (keepsSize && source.size > size) disk.truncate(fd, source.size);
-  } finally {
-    disk.close(fd);
-  }
-  return Math.max(0, source.size - size);
 }

@@ -253,8 +253,8 @@ export async function readOpenedState<T>(
       );
     if (!state) {
       const { findPast } = await import('./past.ts');
-      const { pointOf } = await import('../replay/until.ts');
-      const until = history ? history.since : pointOf(options);
+      const { requestedPoint } = await import('../replay/until.ts');
+      const until = history ? history.since : requestedPoint(options);
       const isMember = files.walDir !== undefined;
       const request = {
         backups: backups!,

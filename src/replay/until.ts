@@ -17,7 +17,7 @@ import { rebuildRecords } from './rebuild/records.ts';
 export type Until = { revision: number } | { index: number } | { deletedKey: string } | { timeMs: number };
 
 /** Returns the point of `--until` or of `--rev`, if there is one. */
-export const pointOf = ({
+export const requestedPoint = ({
   until,
   revision,
 }: {

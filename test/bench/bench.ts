@@ -8,7 +8,7 @@
  *   npm run bench -- --table kubectl [--size MB | --file BACKUP] [--runs N] [--cold]
  *   npm run bench -- --table disk [--runs N]
  *
- * `--members` takes a folder with `a.etcd`, `b.etcd`, `c.etcd`, `before.etcd` and `inside.etcd`; see `recovery-inputs.ts`.
+ * `--members` takes a folder with `a.etcd`, `b.etcd`, `c.etcd`, `earlier.db`, `before.etcd` and `inside.etcd`; see `recovery-inputs.ts`.
  * `--baseline` takes another built checkout of etcdkit, which is measured beside this one.
  * `--only` takes a part of a job's name. Real etcd creates the databases, which are kept in the oracle's cache.
  */

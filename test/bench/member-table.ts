@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { type Build, program } from '../oracle/cache.ts';
 import { startEtcd } from '../oracle/etcd.ts';
 import { type BenchCommand, DAMAGED, measure, type Measurement, median } from './measure.ts';
-import { HOLES } from './recovery-inputs.ts';
+import { compactedRevision, HOLES } from './recovery-inputs.ts';
 
 export interface MemberPlaces {
   /** Folder with the directories that `kubernetesMembers` creates. They are only read. */
@@ -39,6 +39,7 @@ type Row = { name: string; target?: Target; isOfEtcdutl?: boolean } & (
 
 const [VERIFY, DEFRAG, FLOOR] = ['verify, healthy', 'defrag, healthy', 'verify plus defrag'];
 const [THEIR_DEFRAG, THEIR_MIGRATE] = ['etcdutl 3.6 defrag', 'etcdutl 3.7 migrate'];
+const RECOVER_PAST = 'recover -o to a compacted point';
 
 const TABLE_HEAD = `| job | s | CPU, s | peak, MB | ratio | target | baseline, s | baseline peak, MB |
 |---|--:|--:|--:|--:|---|--:|--:|`;
@@ -114,6 +115,8 @@ function rowsOf(places: MemberPlaces, options: TableOptions, single: string): Ro
     const command = { label: name, file, args: [...args, ...flags] };
     return { name, isOfEtcdutl: true, command: () => prepared(command, [copy], input) };
   };
+  const earlier = join(places.members, 'earlier.db');
+  const point = `--until=${compactedRevision(healthy, earlier)}`;
   const readerTarget = { factor: 0.5, of: VERIFY };
   return [
     { name: VERIFY, command: reading([healthy], ['verify', healthy]) },
@@ -148,6 +151,18 @@ function rowsOf(places: MemberPlaces, options: TableOptions, single: string): Ro
       name: 'restore DIR, healthy',
       command: reading([healthy], ['restore', healthy, '--data-dir', output]),
       target: floors(2),
+    },
+    {
+      name: RECOVER_PAST,
+      command: reading([healthy, earlier], ['recover', healthy, earlier, point, '-o', output]),
+    },
+    {
+      name: 'k8s get at a compacted point',
+      command: reading(
+        [healthy, earlier],
+        ['k8s', 'get', healthy, 'deployments', '-n', 'namespace-1', point, '--backups', earlier],
+      ),
+      target: { factor: 1, of: RECOVER_PAST },
     },
     ...HOLES.flatMap(rowsOfHole),
     etcdutl(THEIR_MIGRATE, '3.7', migrate, single),

@@ -44,7 +44,7 @@ export const HOLES = [
   { name: 'inside.etcd', description: 'hole inside the WAL', isLossy: false },
 ];
 
-/** Returns a folder with `a.etcd`, `b.etcd`, `c.etcd` and the `HOLES`. Real etcd creates it once in the cache. */
+/** Returns a folder with `a.etcd`, `b.etcd`, `c.etcd`, `earlier.db` and the `HOLES`. Real etcd creates it once in the cache. */
 export async function kubernetesMembers(megabytes: number): Promise<string> {
   const path = join(cacheFolder(), `bench-members-${megabytes}`);
   if (existsSync(path)) return path;
@@ -66,6 +66,14 @@ export async function kubernetesMembers(megabytes: number): Promise<string> {
   } finally {
     rmSync(folder, { recursive: true, force: true });
   }
+}
+
+/** Returns the revision halfway between a backup and the member's last compaction. */
+export function compactedRevision(dataDir: string, backup: string): number {
+  using file = new FileSource(databaseIn(dataDir));
+  using earlier = new FileSource(backup);
+  const { compactRevision } = placeState(new BoltView(file), dataDir);
+  return Math.floor((placeState(new BoltView(earlier), backup).revision + compactRevision) / 2);
 }
 
 /** Returns a revision below the WAL and the compaction, and one above both. Throws if the WAL has all writes. */

@@ -23,6 +23,7 @@ const ONLY_SERVICE = 'changes only the service of a host, which test/hosts cover
 const EXEMPT: Readonly<Record<string, string>> = {
   backup:
     'is covered by backup-kills.test.ts and commands/backup/backup.gate.test.ts; its names differ between worlds',
+  'backup ls': 'writes only its metrics, with the code of verify, which has a case',
   'check disk': 'writes only a temporary file, which it never commits',
   ctl: 'writes only in `ctl snapshot save`, which is the case "save from a running server"',
   drill: 'writes a disposable directory with restore, which has cases',

@@ -181,7 +181,10 @@ export async function makeKubernetesBackup(
   }
 }
 
-/** Creates `a.etcd`, `b.etcd` and `c.etcd` in a folder: the stopped members of a cluster that was written as Kubernetes writes. */
+/**
+ * Creates `a.etcd`, `b.etcd` and `c.etcd` in a folder: the stopped members of a cluster that was written as Kubernetes writes.
+ * `earlier.db` is a backup from the end of its growth.
+ */
 export async function makeBenchMembers(
   folder: string,
   { sizeBytes = 900e6, seed = 1 }: Pick<BenchDatabaseOptions, 'sizeBytes' | 'seed'>,
@@ -195,7 +198,8 @@ export async function makeBenchMembers(
   const servers = await startCluster('3.6', members);
   try {
     const objectCount = Math.round(sizeBytes / FILE_BYTES_PER_OBJECT);
-    await writeAsKubernetes(servers[0]!.endpoint, { objectCount, seed });
+    const onGrown = (): Promise<unknown> => snapshotSave(servers[0]!, join(folder, 'earlier.db'));
+    await writeAsKubernetes(servers[0]!.endpoint, { objectCount, seed, onGrown });
     for (const server of servers) await settledUse(server);
   } finally {
     await Promise.all(servers.map((server) => server.stop()));

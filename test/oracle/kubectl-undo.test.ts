@@ -197,6 +197,22 @@ describe('undoing a change', { skip }, () => {
     await assertUpgrades('patched');
   });
 
+  test('brings back the edited versions of a deleted namespace, after a compaction', async () => {
+    await run('kubectl create namespace edited\nkubectl create configmap settings -n edited');
+    await run(`etcdkit backup nightly --endpoints ${etcd.endpoint}`);
+    await install('edited');
+    await run(`kubectl patch cm settings -n edited -p '{"data": {"mode": "edited"}}'
+      kubectl delete namespace edited`);
+    await compactPhysically(etcd, (await endpointStatus(etcd)).header.revision);
+    const listed = await run('etcdkit k8s deleted nightly etcd -n edited');
+    assert.match(listed, /^ *~?20\S+ .*\bedited +Namespace +edited\b/m);
+    const extracts = listed.match(/^ {2}etcdkit .*/gm)!;
+    assert.equal(extracts.length, 1);
+    await run(listSteps(await run(extracts[0])));
+    assert.equal(await show('cm/settings -n edited', '{.data.mode}'), 'edited');
+    await assertUpgrades('edited');
+  });
+
   test('Helm upgrades a release after the apply', async () => {
     await install('applied');
     await snapshotSave(etcd, join(home, 'applied.db'));

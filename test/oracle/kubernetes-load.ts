@@ -133,7 +133,7 @@ async function send(client: Client, { object, value }: Write, lease: bigint): Pr
  */
 export async function writeAsKubernetes(
   endpoint: string,
-  { objectCount, seed }: { objectCount: number; seed: number },
+  { objectCount, seed, onGrown }: { objectCount: number; seed: number; onGrown?: () => Promise<unknown> },
 ): Promise<void> {
   const client = new Client({ endpoints: [endpoint] });
   const workload = new Workload(seed);
@@ -152,6 +152,7 @@ export async function writeAsKubernetes(
   };
   try {
     while (workload.objects.length < objectCount) await writeBatch(GROWING);
+    await onGrown?.();
     for (let i = 0; i < objectCount * STEADY_WRITES_PER_OBJECT; i += WRITES_AT_ONCE) await writeBatch(STEADY);
   } finally {
     await client.close();

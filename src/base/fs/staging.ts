@@ -5,7 +5,7 @@
  * `stageFile` and `stageDirectory` begin one target, which has its own `commit` and `discard` methods. The functions
  * `commit` and `discard` handle several targets, with rollback.
  */
-import { existsSync, fstatSync, lstatSync, readdirSync, statfsSync } from 'node:fs';
+import { fstatSync, lstatSync, readdirSync, statfsSync } from 'node:fs';
 import { basename, dirname, join, relative, resolve, sep } from 'node:path';
 import { ToolError } from '../../errors.ts';
 import { entryAt, isWithin } from './directory.ts';
@@ -15,6 +15,7 @@ import { ioError } from './io-error.ts';
 import { type Lock, lockExclusive, type LockOptions } from './lock.ts';
 import { ownedDisk } from './ownership.ts';
 import { temporaryPath } from './temporary-name.ts';
+import { removeTree } from './remove-tree.ts';
 
 const FILE_MODE = 0o600;
 const DIRECTORY_MODE = 0o700;
@@ -379,17 +380,6 @@ export function freeSpace(directory: string): number {
   } catch (error) {
     throw ioError(error, { operation: 'open', path: directory });
   }
-}
-
-/** Removes a file or a tree, if it exists. Does not follow symbolic links. */
-export function removeTree(disk: Disk, path: string): void {
-  if (!existsSync(path) && !lstatSync(path, { throwIfNoEntry: false })) return;
-  if (!lstatSync(path).isDirectory()) {
-    disk.remove(path);
-    return;
-  }
-  for (const name of readdirSync(path)) removeTree(disk, join(path, name));
-  disk.removeDirectory(path);
 }
 
 /** Syncs every directory of a tree, deepest first. */

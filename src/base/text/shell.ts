@@ -46,9 +46,14 @@ export function joinedOption(name: string, value: string): ShellText {
   return shellQuote(`--${name}=${value}`) as ShellText;
 }
 
+/** Quotes words that follow `--`, where a leading dash is harmless. */
+export function literalWords(values: readonly string[]): ShellWord[] {
+  return values.map((value) => shellQuote(value) as ShellWord);
+}
+
 /** Returns operands that are not paths, and the options. If one begins with a dash, they follow `--`, and end the command. */
 export function withOperands(values: readonly string[], options: ShellPart): ShellText {
-  const words = values.map((value) => shellQuote(value) as ShellWord);
+  const words = literalWords(values);
   const hasDash = values.some((value) => value.startsWith('-'));
   return sh`${hasDash ? [options, sh`--`, words] : [words, options]}`;
 }

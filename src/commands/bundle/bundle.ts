@@ -7,7 +7,6 @@ import { createHash } from 'node:crypto';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { openFile } from '../../base/fs/source.ts';
-import { removeTree } from '../../base/fs/staging.ts';
 import { temporaryPath } from '../../base/fs/temporary-name.ts';
 import { argument, sh } from '../../base/text/shell.ts';
 import { Pacer } from '../../base/work/pacer.ts';
@@ -39,6 +38,7 @@ import { copyRunningMember, fetchDatabase } from '../../output/running-member.ts
 import { changedWhileRead } from '../../store/database.ts';
 import { lockedByEtcd } from '../../base/fs/lock.ts';
 import { step } from '../../base/text/step.ts';
+import { removeTree } from '../../base/fs/remove-tree.ts';
 import {
   buildManifest,
   type BundleContents,

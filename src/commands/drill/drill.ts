@@ -7,7 +7,6 @@ import { statSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { basename, join, resolve } from 'node:path';
 import { onDispose } from '../../base/closing.ts';
-import { removeTree } from '../../base/fs/staging.ts';
 import { plural } from '../../base/text/humanize.ts';
 import { ownCommand } from '../../base/work/program.ts';
 import { readKeyring } from '../../check/keyring-file.ts';
@@ -41,6 +40,7 @@ import { readUntil } from '../../ui/until.ts';
 import type { RestoreOptions } from '../restore/request.ts';
 import { restoreCommand } from '../restore/command.ts';
 import { choosePointSources } from '../../recovery/point-sources.ts';
+import { removeTree } from '../../base/fs/remove-tree.ts';
 import { listDrillLimits } from './limits.ts';
 
 const DIGEST_NOTES: Partial<Record<string, string>> = {

@@ -37,7 +37,8 @@ export const k8sDeletedCommand = defineOperation({
   operands: { usage: '[older] <file|dir> [kind] [name]', min: 1, max: 4, upstream: 'own' },
   flags: FLAGS,
   examples: [
-    ['k8s deleted /var/backups/etcd /var/lib/etcd', 'find what was deleted since the last backup'],
+    ['k8s deleted yesterday.db /var/lib/etcd', 'find what was deleted since a backup'],
+    ['k8s deleted /var/backups/etcd /var/lib/etcd --since 11:00', 'find what was deleted since a time'],
     ['k8s deleted yesterday.db today.db secret db-credentials -n shop', 'get the command for one secret'],
     ['k8s deleted /var/lib/etcd --since 1h', 'find what was deleted in the last minutes'],
     ['k8s deleted backup.db secrets -n shop --verbose', 'list the deleted secrets of a namespace'],

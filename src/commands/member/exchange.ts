@@ -3,12 +3,13 @@ import { lstatSync, readdirSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { isDirectory, isThere, listNames } from '../../base/fs/directory.ts';
 import type { Disk } from '../../base/fs/disk.ts';
-import { removeTree, syncTree } from '../../base/fs/staging.ts';
+import { syncTree } from '../../base/fs/staging.ts';
 import { Pacer } from '../../base/work/pacer.ts';
 import { MEMBER_DIRECTORY, WAL_DIRECTORY } from '../../format/datadir.ts';
 import { type DataPlace, listMemberPaths } from '../../host/host.ts';
 import type { Context } from '../../context.ts';
 import { copyFile } from '../../store/new-file.ts';
+import { removeTree } from '../../base/fs/remove-tree.ts';
 
 /** The end of the name of a copy until it is put in place. A second run replaces it. */
 const COPY_SUFFIX = '.etcdkit-new';

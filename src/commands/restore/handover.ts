@@ -7,7 +7,7 @@ import { createHash } from 'node:crypto';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { isDirectory, nearestExisting, resolveLinks } from '../../base/fs/directory.ts';
-import { commit, removeTree, type StagedDirectory, stagedList, stageWithin } from '../../base/fs/staging.ts';
+import { commit, type StagedDirectory, stagedList, stageWithin } from '../../base/fs/staging.ts';
 import { temporaryPath } from '../../base/fs/temporary-name.ts';
 import { argument, joinedOption, sh, type ShellPart } from '../../base/text/shell.ts';
 import { Pacer } from '../../base/work/pacer.ts';
@@ -36,6 +36,7 @@ import { knownVersion, type Version } from '../../store/versions.ts';
 import { OutputFile } from '../../output/file.ts';
 import { writeBackup } from '../../output/write-backup.ts';
 import { step, type Step } from '../../base/text/step.ts';
+import { removeTree } from '../../base/fs/remove-tree.ts';
 import type { RestoreRequest } from './request.ts';
 import type { RestoreResult } from './result.ts';
 

@@ -7,6 +7,7 @@ import type { ObstacleKind } from '../../datadir/upgrade.ts';
 import { TRAITS, type Version } from '../../store/versions.ts';
 import { FIRST_WITHOUT_V2, rebuildStep, snapshotSteps } from '../../check/cluster-rebuild.ts';
 import { type Hint, type Sentence, step, toSteps } from '../../base/text/step.ts';
+import type { CtlStep } from './ctl-step.ts';
 import { pathBetween } from './order.ts';
 
 export interface Situation {
@@ -16,6 +17,7 @@ export interface Situation {
   walDir: string | undefined;
   from: Version;
   to: Version;
+  ctl: CtlStep;
   /** Returns whether a fix for this version keeps the member equal to its peers. `migrate` refuses any other fix. */
   canFix(version: Version): boolean;
 }
@@ -24,7 +26,7 @@ export interface Situation {
 export function adviceOn(kind: ObstacleKind, situation: Situation, liftedIn?: string): Hint {
   const { path, from, to, input } = situation;
   if (kind === 'non-utf8-name')
-    return 'on etcd 3.6 or older, replace it with a UTF-8 name (etcdctl role delete, etcdctl user delete), then check again';
+    return 'on etcd 3.6 or older, replace it with a UTF-8 name (role delete and user delete of etcdkit ctl), then check again';
   if (input.memberDir === undefined)
     return step('', sh`${restoreCommand(path)} --target-version ${argument(to)}`);
   if (kind === 'start') return step('', sh`etcdkit verify ${argument(path)}`);
@@ -64,25 +66,25 @@ function releaseStep(release: string, { path, walDir }: Situation): Sentence {
 }
 
 function whileItRuns(kind: ObstacleKind, situation: Situation): Sentence | undefined {
-  const { from, to } = situation;
+  const { from, to, ctl } = situation;
   switch (kind) {
     case 'storage-version':
     case 'cluster-version': {
       const next = pathBetween(from, to)[1] ?? to;
-      return step(
+      return ctl(
         `while the cluster runs, start the downgrade, and wait until its status shows ${next}.0`,
-        sh`etcdctl downgrade enable ${argument(next)}`,
+        sh`downgrade enable ${argument(next)}`,
       );
     }
     case 'downgrade':
-      return step('while the cluster runs', sh`etcdctl downgrade cancel`);
+      return ctl('while the cluster runs', sh`downgrade cancel`);
     case 'v2-request':
     case 'non-utf8-entry':
       return snapshotSteps(from);
     case 'v2-content':
       return 'save what is needed with an etcdctl of 3.5 and delete it, then start etcd 3.5 with --snapshot-count=1 and write a key';
     case 'learners':
-      return `promote them (etcdctl member promote), or start etcd ${to} with a higher --max-learners`;
+      return `give each a vote with etcdkit member replace on its host, or start etcd ${to} with a higher --max-learners`;
     case 'membership':
       return TRAITS[from].usesV2Store
         ? 'start etcd 3.5.32 or later on every member: it corrects them'

@@ -67,7 +67,7 @@ export async function upgradeCheck(
   const { host } = subject;
   const version = host && (await readHostVersion(host, TIMEOUT_MS));
   const installed = version && (version.release ?? formatMinor(version));
-  const result = await checkMember(subject, { target, installed }, options, context);
+  const result = await checkMember(subject, { target, installed, route }, options, context);
   const { memberId, running } = result;
   if (memberId === null) return withFileSteps(result);
   // The variable ETCDCTL_ENDPOINTS may be meant for another cluster, so only the flag outranks the host.
@@ -118,7 +118,7 @@ function findSubject(
 /** Checks the files and the settings. If the host already has the target installed, that patch release is judged. */
 async function checkMember(
   { path, walDir, source, config }: UpgradeSubject,
-  { target, installed }: { target: UpgradeTarget; installed: string | undefined },
+  { target, installed, route }: { target: UpgradeTarget; installed: string | undefined; route: ClusterRoute },
   options: UpgradeCheckOptions,
   context: Context,
 ): Promise<UpgradeCheckResult> {
@@ -130,6 +130,7 @@ async function checkMember(
     release: installed,
     targetRelease: target.release ?? (isInstalled ? installed : undefined),
     access: options,
+    route,
     walDir: options.walDir ?? walDir,
     quotaBytes: options.quotaBackendBytes ?? config?.quotaBytes ?? 0,
     learnersMax: options.maxLearners ?? config?.learnersMax ?? 1,

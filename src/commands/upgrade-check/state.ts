@@ -12,13 +12,16 @@ import { currentCluster } from '../../datadir/membership.ts';
 import type { Downgrade } from '../../store/schema/state.ts';
 import { compareMinor, parseVersion, TRAITS, traitsOf, type Version } from '../../store/versions.ts';
 import type { UpgradeInput } from '../../inspect/upgrade-input.ts';
-import { hinted, step } from '../../base/text/step.ts';
+import { hinted } from '../../base/text/step.ts';
 import { sh } from '../../base/text/shell.ts';
+import { DEFAULT_QUOTA } from '../../datadir/start.ts';
+import type { CtlStep } from './ctl-step.ts';
 
 interface Goal {
   to: Version;
   /** Backend quota. A negative value disables it. */
   quotaBytes: number;
+  ctl: CtlStep;
 }
 
 /**
@@ -28,7 +31,7 @@ interface Goal {
 export function judgeState(
   input: UpgradeInput,
   alarms: readonly AlarmMember[],
-  { to, quotaBytes }: Goal,
+  { to, quotaBytes, ctl }: Goal,
 ): Finding[] {
   const { member, schema } = input;
   const wal = member === undefined || member instanceof ToolError ? undefined : { cluster: member.state.log };
@@ -36,8 +39,8 @@ export function judgeState(
   return [
     ...judgeOwner(input),
     ...judgeReplayedJoins(input, to),
-    ...judgeDowngrade(input, to),
-    ...judgeAlarms(alarms, to),
+    ...judgeDowngrade(input, to, ctl),
+    ...judgeAlarms(alarms, to, ctl),
     ...judgeSize(input, quotaBytes),
   ];
 }
@@ -101,7 +104,7 @@ const addsMember = (id: bigint, event: ClusterEvent): boolean =>
  * Checks for an unfinished downgrade. etcd 3.6 and later can start in that state, but they do not raise the cluster
  * version until the downgrade is cancelled.
  */
-function judgeDowngrade(input: UpgradeInput, to: Version): Finding[] {
+function judgeDowngrade(input: UpgradeInput, to: Version, ctl: CtlStep): Finding[] {
   const downgrade = newestDowngrade(input);
   const target = downgrade?.isEnabled ? parseVersion(downgrade.targetVersion) : undefined;
   const goal = parseVersion(to)!;
@@ -112,7 +115,7 @@ function judgeDowngrade(input: UpgradeInput, to: Version): Finding[] {
       severity: 'lossy',
       where: {},
       message: `a downgrade to ${downgrade!.targetVersion} is still enabled: under etcd ${to} the cluster version would not rise above it`,
-      ...hinted(step('before the upgrade or after it', sh`etcdctl downgrade cancel`)),
+      ...hinted(ctl('before the upgrade or after it', sh`downgrade cancel`)),
     },
   ];
 }
@@ -125,7 +128,7 @@ function newestDowngrade({ schema, member }: UpgradeInput): Downgrade | undefine
   return later.findLast(({ index }) => index > consistentIndex) ?? schema.downgrade;
 }
 
-function judgeAlarms(alarms: readonly AlarmMember[], to: Version): Finding[] {
+function judgeAlarms(alarms: readonly AlarmMember[], to: Version, ctl: CtlStep): Finding[] {
   // An alarm of another type has no effect on requests.
   const effective = alarms.filter(({ alarm }) => alarm in ALARM_NAMES);
   return effective.map(({ memberId, alarm }) => {
@@ -136,20 +139,21 @@ function judgeAlarms(alarms: readonly AlarmMember[], to: Version): Finding[] {
       severity: 'lossy',
       where: {},
       message: `alarm ${name} of member ${formatId(memberId)} is active: etcd ${to} refuses ${refused} too`,
-      ...hinted(step('once its cause is gone', sh`etcdctl alarm disarm`)),
+      ...hinted(ctl('once its cause is gone', sh`alarm disarm`)),
     };
   });
 }
 
 function judgeSize({ sizeBytes }: UpgradeInput, quotaBytes: number): Finding[] {
   if (quotaBytes < 0 || sizeBytes < quotaBytes) return [];
+  const quota = quotaBytes === DEFAULT_QUOTA ? 'the default quota' : 'the quota';
   return [
     {
       code: 'upgrade.size',
       severity: 'lossy',
       where: {},
-      message: `the database has ${sizeBytes} bytes, and the quota is ${quotaBytes}: the first write raises the alarm NOSPACE`,
-      hint: 'compact and defragment, or raise --quota-backend-bytes',
+      message: `the database has ${sizeBytes} bytes, and ${quota} is ${quotaBytes}: the first write raises the alarm NOSPACE`,
+      hint: 'compact and defragment, or raise --quota-backend-bytes; if etcd has a higher one, pass it to this check',
     },
   ];
 }

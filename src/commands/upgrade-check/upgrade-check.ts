@@ -33,7 +33,9 @@ import { type FindingJson, findingJson } from '../../ui/report-entry.ts';
 import { readUpgradeInput, type UpgradeInput } from '../../inspect/upgrade-input.ts';
 import { hinted, hintSteps, step } from '../../base/text/step.ts';
 import { formatId } from '../../format/ids.ts';
+import { atHostOf } from '../../format/urls.ts';
 import { adviceOn, type Situation } from './advice.ts';
+import { type ClusterRoute, ctlSteps } from './ctl-step.ts';
 import { judgeData } from './data.ts';
 import { judgeOlder, judgeOrder } from './order.ts';
 import type { MemberAccess } from './running.ts';
@@ -57,6 +59,8 @@ export interface TargetServer {
   release?: string | undefined;
   /** The way to the member, if it is running. */
   access?: MemberAccess;
+  /** The ways to its cluster, for the commands in hints. */
+  route?: ClusterRoute;
 }
 
 const IN_DATABASE = ['storage version', 'cluster version', 'downgrade', 'alarms', 'size'];
@@ -88,6 +92,7 @@ export async function checkUpgrade(
     targetRelease,
     release,
     access = {},
+    route = {},
   }: TargetServer,
   context: Context,
 ): Promise<UpgradeCheckResult> {
@@ -113,7 +118,16 @@ export async function checkUpgrade(
   const from = older === undefined ? newestWriterVersion({ schema, log }) : undefined;
   const canFix = (version: Version): boolean =>
     !whole || listDivergingChanges(parseVersion(version)!, whole.state, { hasFix: true }).length === 0;
-  const situation: Situation = { path, input, walDir, from: from ?? (older ? VERSIONS[0]! : to), to, canFix };
+  const ctl = ctlSteps(route, { isRunning, hasUsers: schema.isAuthEnabled, voterUrls: listVoterUrls(whole) });
+  const situation: Situation = {
+    path,
+    input,
+    walDir,
+    from: from ?? (older ? VERSIONS[0]! : to),
+    to,
+    ctl,
+    canFix,
+  };
   const quotaBytes = quota === 0 ? DEFAULT_QUOTA : quota;
   const memberCount = whole && currentCluster(whole.state).members.length;
   const agreed = (whole && currentCluster(whole.state).clusterVersion) ?? '';
@@ -123,7 +137,7 @@ export async function checkUpgrade(
   const oldest = ofPeers && compareVersions(ofPeers, to) < 0 ? ofPeers : from;
   const ask = (other: Version): ShellText =>
     sh`etcdkit upgrade check ${argument(path)} --to ${argument(other)}`;
-  const lasting = judgeState(read, data.alarms ?? schema.alarms, { to, quotaBytes });
+  const lasting = judgeState(read, data.alarms ?? schema.alarms, { to, quotaBytes, ctl });
   const isStopped = lasting.some(({ severity }) => severity === 'fatal');
   const faults = [...damage, ...(member instanceof ToolError ? [unreadable(member, situation)] : [])];
   const obstacles = [
@@ -171,6 +185,15 @@ export async function checkUpgrade(
     steps: [],
     warnings: warningsOfFindings(findings),
   };
+}
+
+/** Returns the client URLs of the voters, if the member is a learner. */
+function listVoterUrls(member: { nodeId: bigint; state: MemberState } | undefined): string[] {
+  const members = member ? currentCluster(member.state).members : [];
+  if (!members.some(({ id, isLearner }) => isLearner && id === member!.nodeId)) return [];
+  return members
+    .filter(({ isLearner }) => !isLearner)
+    .flatMap(({ peerUrls: [peerUrl = ''], clientUrls }) => clientUrls.map((url) => atHostOf(peerUrl, url)));
 }
 
 const withoutHint = ({ code, severity, where, message }: Finding): Finding => ({

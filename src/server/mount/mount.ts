@@ -12,7 +12,7 @@ import { throwDamage, UsageError } from '../../errors.ts';
 import { plainContext } from '../../context.ts';
 import { inputDisplayName, type OpenedInput, openInput } from '../../input/input.ts';
 import { readWalOwner } from '../../datadir/identity.ts';
-import { pointOf, resolveInMember } from '../../replay/until.ts';
+import { requestedPoint, resolveInMember } from '../../replay/until.ts';
 import { Applier } from '../../store/apply/applier.ts';
 import type { Backend, BackendView } from '../../store/backend/backend.ts';
 import { BoltView } from '../../store/backend/bolt-view.ts';
@@ -67,7 +67,7 @@ export async function openMountable(
   { log, disk, signal }: ServerContext,
 ): Promise<Mountable> {
   const { path, walDir, identities, networkTimeoutMs } = target;
-  const until = pointOf(target);
+  const until = requestedPoint(target);
   const notice = (line: string): void => log.info({ path }, line);
   const input = await openInput(
     path,

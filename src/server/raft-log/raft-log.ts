@@ -7,7 +7,7 @@
  */
 import { join } from 'node:path';
 import type { Disk } from '../../base/fs/disk.ts';
-import { removeTree, stageDirectory } from '../../base/fs/staging.ts';
+import { stageDirectory } from '../../base/fs/staging.ts';
 import { ToolError } from '../../errors.ts';
 import type { Metadata } from '../../format/proto/memberpb.ts';
 import type { HardState } from '../../format/proto/raftpb.ts';
@@ -16,6 +16,7 @@ import { formatSegmentName } from '../../format/wal/name.ts';
 import { type RaftSnapshot, saveSnapFile, snapPath } from '../../datadir/snap-file.ts';
 import { TRAITS, type Version } from '../../store/versions.ts';
 import type { ServerLog } from '../log.ts';
+import { removeTree } from '../../base/fs/remove-tree.ts';
 import { type EntryInput, FrameBuffer, type FrameMark } from './frames.ts';
 import { purgeLog, type Purged } from './purge.ts';
 import { SegmentFile } from './segment-file.ts';

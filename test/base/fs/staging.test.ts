@@ -12,13 +12,7 @@ import {
 import { basename, dirname, extname, join } from 'node:path';
 import { after, describe, test } from 'node:test';
 import { type Disk, realDisk } from '../../../src/base/fs/disk.ts';
-import {
-  removeTree,
-  type StagedFile,
-  stageDirectory,
-  stageFile,
-  syncTree,
-} from '../../../src/base/fs/staging.ts';
+import { type StagedFile, stageDirectory, stageFile, syncTree } from '../../../src/base/fs/staging.ts';
 import { temporaryPath } from '../../../src/base/fs/temporary-name.ts';
 import { ToolError } from '../../../src/errors.ts';
 import { plainContext } from '../../../src/context.ts';
@@ -27,6 +21,7 @@ import { migrate } from '../../../src/commands/migrate/migrate.ts';
 import { type Fault, faultyDisk, hastyDisk, recordingDisk } from '../../support/faulty-disk.ts';
 import { copyFixture } from '../../support/member-copy.ts';
 import { scratch } from '../../support/scratch.ts';
+import { removeTree } from '../../../src/base/fs/remove-tree.ts';
 
 // The umask removes a permission from the modes below, so that they must be set again.
 process.umask(0o077);

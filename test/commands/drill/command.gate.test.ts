@@ -16,7 +16,7 @@ const TESTS = flagEffectTests(
     exclude: ['drill backups --etcd absent', '--exclude a.db', /a\.db is skipped/],
     'encryption-config': 'commands/drill/drill.gate.test.ts',
     until: [FAILING, '--until 999', /is in the future/],
-    backups: ['drill data --until 5', '--backups absent.db', /absent\.db/],
+    backups: ['drill backup.db --until 5', '--backups absent.db', /absent\.db/],
     'target-version': ['drill backup.db', '--to 3.5', /as etcd 3\.5/],
     'keep-tail': [FAILING, '--keep-tail', /--keep-tail requires a data directory/],
     'accept-loss': ['drill cut.db', '--accept-loss', /COMES UP, but data is lost/],

@@ -28,7 +28,7 @@ const TESTS = flagEffectTests(
     'source-wal-dir': ['restore split --dry-run', '--source-wal-dir wal', /^exit 0/],
     'ignore-cluster-id': [DRY, '--ignore-cluster-id', /--ignore-cluster-id requires a data directory/],
     until: [DRY, '--until 15', /revision 15, built/],
-    backups: ['restore data --data-dir out --until 5', '--backups absent.db', /absent\.db/],
+    backups: ['restore backup.db --data-dir out --until 5', '--backups absent.db', /absent\.db/],
     'keep-tail': [DRY, '--keep-tail', /--keep-tail requires a data directory/],
     'accept-loss': ['restore cut.db --dry-run', '--accept-loss', /^exit 0/],
     name: [`${DRY} --initial-cluster a=http://localhost:2380`, '--name a', /→ a\.etcd$/m],

@@ -115,6 +115,15 @@ test('reports an unfinished downgrade, an alarm and a full database', async () =
   assert.deepEqual(await codes(dataDir, '3.5', { quotaBytes: -1 }), ['upgrade.alarm']);
 });
 
+test('hints at commands with the endpoints and the TLS files that were given', async () => {
+  const dataDir = unpacked('datadir/misc-alarm-downgrade-promote-3.6.tar.gz', 'mi');
+  const route = { connection: { endpoints: ['https://a:1'], cacert: 'ca.crt' } };
+  const { findings } = await check(dataDir, '3.6', { route });
+  const hints = findings.map(({ hint }) => hint).join('\n');
+  for (const words of ['downgrade cancel', 'alarm disarm'])
+    assert.ok(hints.includes(`etcdkit ctl --endpoints https://a:1 --cacert ca.crt ${words}`), hints);
+});
+
 test('rejects a missing directory or database', async (t) => {
   const folder = scratch(t);
   await assert.rejects(check(join(folder, 'none'), '3.6'), { code: 'io.not-found' });
