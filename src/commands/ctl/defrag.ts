@@ -41,8 +41,8 @@ export const DEFRAG_COMMAND: CtlCommand = defineCommand({
   detail: [
     'Run it from one host, after a verified backup: it blocks each member, and can end one that has a damaged page.',
     'With --cluster, it waits until each member has caught up. It takes the leader last, and first moves the leadership to a finished voter, so that the clients of the other members keep their leases. Under the name etcdctl, the leadership stays.',
-    'With --min-free or --dry-run, it prints the size and free share of each member. Before each member, it then checks that every voter reads through the quorum and that the alarm CORRUPT is not active; NOSPACE is no obstacle.',
-    'It stops at the first failure, and exits with 0 if there is nothing to do.',
+    'With --min-free or --dry-run, it prints the size and free share of each member. Before each member, it then checks that every voter reads through the quorum and that the alarm CORRUPT is not active; NOSPACE is no obstacle. It stops at the first failure, and exits with 0 if there is nothing to do.',
+    'Without these flags, it reports a member that does not answer, goes on with the others, and exits with 1.',
   ],
   operands: { usage: '', min: 0, max: 0 },
   flags: FLAGS,
