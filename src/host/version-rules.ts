@@ -86,6 +86,17 @@ export function findMisfit(release: string, cluster: ClusterVersions): Misfit | 
   return { kind: 'patch', message, next: patchBefore! };
 }
 
+/** Returns why a member must not start `version` beside these others, if one of them has already skipped the next. */
+export function findMisfitAhead(version: Version, others: ClusterVersions['members']): Misfit | undefined {
+  const next = minorOf(version) + 1;
+  const ahead = others.flatMap(({ name, release = '' }) =>
+    minorOf(release) > next ? { name, release } : [],
+  );
+  if (ahead.length === 0) return undefined;
+  const message = `${describeRunning(ahead)}, which can fail when a member of ${version} starts`;
+  return { kind: 'skips', message, next: `3.${next}` };
+}
+
 /** Returns a clause such as `h1 and h2 run etcd 3.4.23`. */
 function describeRunning(members: ReadonlyArray<{ name: string; release: string }>): string {
   const names = joinWithAnd(members.map(({ name }) => name).sort());

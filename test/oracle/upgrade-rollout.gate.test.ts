@@ -62,15 +62,16 @@ test('leads through an upgrade, and refuses each wrong step', { skip }, async (t
     `--endpoints=${a.clientUrl}`,
     ...tls.map(([name, file]) => `--${name}=${join(site.folder, file)}`),
   ];
-  const alone = await runCommand(['upgrade', 'check', '--to=3.6', ...flags], {
-    environment: { ETCDKIT_ROOT: scratch(t) },
-  });
+  const elsewhere = { environment: { ETCDKIT_ROOT: scratch(t) } };
+  const checkAlone = () => runCommand(['upgrade', 'check', '--to=3.6', ...flags], elsewhere);
+  const alone = await checkAlone();
   assert.equal(alone.exitCode, 1, alone.stderr);
   assert.match(alone.stdout, /UNCHECKED[^]*cluster version 3\.5\.0[^]* b +leader +3\.5\.\d+[^]*Next is c;/);
 
   await c.stop();
   assert.deepEqual(await obstaclesOf(leader, '3.6'), ['upgrade.quorum']);
   assert.deepEqual(await obstaclesOf(c, '3.6'), []);
+  assert.match((await checkAlone()).stdout, /^Member c cannot serve/m);
   for (const node of [c, leader]) {
     assert.equal((await check(node, '3.6')).complete, false);
     install(node, '3.6');
@@ -82,4 +83,35 @@ test('leads through an upgrade, and refuses each wrong step', { skip }, async (t
     await obstaclesOf(a, '3.5').then((codes) => codes.includes('upgrade.cluster-version')),
     true,
   );
+
+  const enabled = await runCommand(['ctl', ...flags, 'downgrade', 'enable', '3.5']);
+  assert.equal(enabled.exitCode, 0, enabled.stderr);
+  const downgrading = await checkAlone();
+  assert.equal(downgrading.exitCode, 3, downgrading.stdout);
+  assert.match(downgrading.stdout, /downgrade to 3\.5\.0 is enabled[^]*--endpoints .* downgrade cancel/);
+});
+
+test(
+  'refuses the old version beside a member that has skipped one',
+  { skip: skip || skipReason('3.7') },
+  async (t) => {
+    const [a, , c] = (await Site.start(t, 'systemd', '3.5')).nodes;
+    install(c, '3.7');
+    await restart(c);
+    assert.deepEqual(await obstaclesOf(a, '3.5'), ['upgrade.order']);
+    assert.deepEqual(await obstaclesOf(a, '3.6'), []);
+    install(c, '3.5');
+    assert.deepEqual(await obstaclesOf(c, '3.5'), []);
+  },
+);
+
+test('does not answer for the etcd of this host if the endpoints are down', { skip }, async (t) => {
+  const [a, only, c] = (await Site.start(t, 'systemd', '3.5')).nodes;
+  for (const node of [a, c]) await only.changeMembers('remove', await node.memberId());
+  assert.equal((await check(only, '3.6')).memberCount, 1);
+  const { exitCode, stdout } = await runCommand(['upgrade', 'check', '--to=3.6', '--endpoints=127.0.0.1:0'], {
+    environment: { ETCDKIT_ROOT: only.root },
+  });
+  assert.equal(exitCode, 1, stdout);
+  assert.match(stdout, /UNCHECKED[^]*127\.0\.0\.1:0/);
 });

@@ -80,7 +80,10 @@ export async function upgradeCheck(
   if (survey instanceof ToolError && survey.code === 'upgrade.peers' && mayLackHost)
     return await checkAlone();
   if (survey instanceof ToolError || !survey) {
-    const isUnknown = (running || usesEndpoints) && (result.memberCount ?? 0) > 1;
+    // Without their answer, nothing shows that the endpoints belong to the etcd that was found on this host.
+    const mayBeOtherCluster = usesEndpoints && mayLackHost;
+    const hasPeers = (running || usesEndpoints) && (result.memberCount ?? 0) > 1;
+    const isUnknown = mayBeOtherCluster || hasPeers;
     const reason = survey?.message ?? 'their endpoints are unknown';
     return withFileSteps(isUnknown ? withFindings(result, [unaskedPeers(reason)]) : result);
   }

@@ -4,7 +4,7 @@ import { argument, sh, type ShellText } from '../../base/text/shell.ts';
 import { hinted, type Step, step } from '../../base/text/step.ts';
 import { withLogin } from '../../check/advice.ts';
 import type { Finding } from '../../errors.ts';
-import { agreedMinorOf, findMisfit, minorOf } from '../../host/version-rules.ts';
+import { agreedMinorOf, findMisfit, findMisfitAhead, minorOf } from '../../host/version-rules.ts';
 import { flagText } from '../../ui/flags.ts';
 import { type Addressee, ctlSteps, type ClusterRoute } from './ctl-step.ts';
 import type { Survey, SurveyedMember } from './survey.ts';
@@ -54,15 +54,22 @@ export function judgeVersions(rollout: Rollout): Finding[] {
   const fatal = (code: Finding['code'], message: string, hint: Step): Finding[] => [
     { code, severity: 'fatal', where: {}, message, ...hinted(hint) },
   ];
-  const misfit = findMisfit(releaseText(target), survey);
+  const ctl = ctlSteps(rollout.route, findAddressee(rollout));
+  const others = survey.members.filter(({ id }) => id !== own?.id);
+  const misfit = findMisfit(releaseText(target), survey) ?? findMisfitAhead(target.to, others);
   if (misfit?.kind === 'older') {
-    const ctl = ctlSteps(rollout.route, findAddressee(rollout));
     const enable = ctl('start the downgrade first', sh`downgrade enable ${argument(misfit.next)}`);
     return fatal('upgrade.cluster-version', misfit.message, enable);
   }
   if (misfit) {
     const hint = step(`take every member to ${misfit.next} first`, rollout.ask(misfit.next));
     return fatal(misfit.kind === 'skips' ? 'upgrade.order' : 'upgrade.patch', misfit.message, hint);
+  }
+  // The files of a member show the downgrade too, and have their own finding.
+  if (!own && minorOf(survey.downgradeTo ?? '') < minorOf(target.to)) {
+    const message = `a downgrade to ${survey.downgradeTo} is enabled, so the cluster version cannot rise`;
+    const cancel = ctl('cancel it', sh`downgrade cancel`);
+    return [{ code: 'upgrade.downgrade', severity: 'lossy', where: {}, message, ...hinted(cancel) }];
   }
   const isOther = own?.installed !== undefined && minorOf(own.installed) !== minorOf(target.to);
   const installed = isOther ? findMisfit(own.installed!, survey) : undefined;
@@ -132,7 +139,8 @@ export function planSteps(rollout: Rollout): Step[] {
   const pending = survey.members.filter((member) => !hasReached(member.release, target) || isDown(member));
   const [next] = pending.toSorted((a, b) => rank(a) - rank(b) || a.name.localeCompare(b.name));
   if (!next) return [step('the cluster adopts the version within seconds; check again', again)];
-  if (rank(next) === 1) return [step(`${next.name} cannot serve; on its host, run`, sh`etcdkit doctor`)];
+  if (rank(next) === 1)
+    return [step(`member ${next.name} cannot serve; on its host, run`, sh`etcdkit doctor`)];
   if (!isOwn(next)) {
     const isLeading = pending.some((member) => isOwn(member) && member.status?.role === 'leader');
     const reason = isLeading ? ', because the leader comes last' : '';

@@ -32,6 +32,8 @@ export interface SurveyedMember {
 export interface Survey extends ClusterVersions {
   members: SurveyedMember[];
   hasUsers: boolean;
+  /** The target of an enabled downgrade, if an endpoint has reported one. */
+  downgradeTo?: string | undefined;
 }
 
 /** Asks as `doctor` does. Returns undefined if no member of this host's cluster runs. */
@@ -66,11 +68,15 @@ function listMembers(
   server: EndpointOptions,
   memberId: string | undefined,
   { signal }: Context,
-): Promise<MemberMessage[]> {
+): Promise<{ list: MemberMessage[]; downgradeTo: string | undefined }> {
   return withClient({ ...server, fallbacks: [] }, signal, async (client) => {
     const { members } = await client.call('MemberList', {}, { timeoutMs: TIMEOUT_MS });
-    if (memberId === undefined || members.some(({ id }) => formatId(id) === memberId)) return members;
-    throw new ToolError('upgrade.peers', `the cluster of ${server.endpoint} does not have this member`);
+    if (memberId !== undefined && members.every(({ id }) => formatId(id) !== memberId))
+      throw new ToolError('upgrade.peers', `the cluster of ${server.endpoint} does not have this member`);
+    // A cluster with users can allow the list, and reject the call Status.
+    const status = await client.call('Status', {}, { timeoutMs: TIMEOUT_MS }).catch(() => undefined);
+    const downgrade = status?.downgradeInfo;
+    return { list: members, downgradeTo: downgrade?.enabled ? downgrade.targetVersion : undefined };
   });
 }
 
@@ -86,8 +92,9 @@ export async function surveyEndpoints(
   const answers = await Promise.allSettled(
     endpoints.map((endpoint) => listMembers({ ...server, endpoint }, memberId, context)),
   );
-  const list = answers.find((answer) => answer.status === 'fulfilled')?.value;
-  if (!list) throw (answers[0] as PromiseRejectedResult).reason;
+  const first = answers.find((answer) => answer.status === 'fulfilled');
+  if (!first) throw (answers[0] as PromiseRejectedResult).reason;
+  const { list, downgradeTo } = first.value;
   const access: ProbeAccess = {
     pairs: certFile === undefined ? [] : [readPairFile('operator', [certFile, keyFile])],
     timeoutMs: TIMEOUT_MS,
@@ -105,5 +112,5 @@ export async function surveyEndpoints(
     }),
   );
   const needsLogin = members.some(({ status }) => status?.needsLogin);
-  return { clusterVersion: lowestClusterVersion(members), members, hasUsers: needsLogin };
+  return { clusterVersion: lowestClusterVersion(members), members, hasUsers: needsLogin, downgradeTo };
 }
