@@ -1,5 +1,6 @@
 /** The order in which backups are tried for a point, and the nearest points if none has it. */
 import { basename } from 'node:path';
+import { option } from '../base/text/shell.ts';
 import { formatTime } from '../base/text/time.ts';
 import type { Pacer } from '../base/work/pacer.ts';
 import { readClock } from '../check/kube-clock.ts';
@@ -53,8 +54,8 @@ interface Question {
 }
 
 /**
- * Returns the backups that may be from before the point, the newest first, and the first one after it. Only a name shows
- * that a backup is later, because a copy has a later time than its content.
+ * Returns the backups that may be from before the point, the newest first, and those after it, the oldest first. Only a
+ * name shows that a backup is later, because a copy has a later time than its content.
  */
 export async function listPastBackups(
   { backups, until, clusterId, skipped }: Question,
@@ -79,13 +80,33 @@ export async function listPastBackups(
     .filter(isCandidate);
   return {
     likely: paths.filter((path) => !isLater(path)).toReversed(),
-    later: paths.filter(isLater).slice(0, 1),
+    later: paths.filter(isLater),
   };
 }
 
 interface NearestPoint {
   revision: number;
   timeMs: number | undefined;
+}
+
+const describePoint = ({ revision, timeMs }: NearestPoint): string =>
+  `revision ${revision}${timeMs === undefined ? '' : ` (about ${formatTime(timeMs)})`}`;
+
+const memberAdvice = (backups: string): string =>
+  `pass the data directory of a member as the input, with ${option('backups', backups)}`;
+
+/** Returns the error for a time after the last dated write of a folder's newest backup. */
+export async function afterNewestError(
+  { backups, until }: { backups: string; until: Until },
+  { rows, revision }: Span,
+  pacer: Pacer,
+): Promise<ToolError> {
+  const end = describePoint({ revision, timeMs: (await readClock(rows, pacer)).at(-1)?.timeMs });
+  return new ToolError(
+    'mvcc.future',
+    `cannot read ${formatUntil(until)}: the newest backup in ${backups} ends at ${end}`,
+    { hint: `ask for revision ${revision}, or ${memberAdvice(backups)}` },
+  );
 }
 
 /** Collects the ends of the spans on both sides of a point. */
@@ -124,26 +145,24 @@ export class Misses {
   async toError(): Promise<ToolError> {
     const { backups, until, own } = this.#request;
     if (own) await this.add('later', own);
-    const describe = ({ revision, timeMs }: NearestPoint): string =>
-      `revision ${revision}${timeMs === undefined ? '' : ` (about ${formatTime(timeMs)})`}`;
     const subject = !until
       ? 'the history'
       : 'revision' in until
         ? `revision ${until.revision}`
         : formatUntil(until);
-    const reason =
-      own && !own.isMember
-        ? `no backup in ${backups} holds it`
-        : `no backup in ${backups} holds it, and the WAL of ${this.#input} reaches back to none before it`;
+    const hasWal = own?.isMember ?? true;
+    const gap = hasWal ? `, and the WAL of ${this.#input} reaches back to none before it` : '';
+    const reason = `no backup in ${backups} holds it${gap}`;
+    const otherWay = hasWal ? 'try the directory of another member' : memberAdvice(backups);
     const nearest = [this.#before ?? [], this.#after ?? []].flat();
     const revisions = nearest.map(({ revision }) => revision).join(' or ');
-    const points = nearest.map(describe).join(' and ');
+    const points = nearest.map(describePoint).join(' and ');
     const isPoint = nearest.length > 0 && until !== undefined && !('deletedKey' in until);
     const others = isPoint
       ? `; the nearest that can be read ${nearest.length > 1 ? 'are' : 'is'} ${points}`
       : '';
     return new ToolError('mvcc.compacted', `cannot read ${subject}: ${reason}${others}`, {
-      hint: isPoint ? `ask for revision ${revisions}, or try the directory of another member` : undefined,
+      hint: isPoint ? `ask for revision ${revisions}, or ${otherWay}` : undefined,
     });
   }
 }

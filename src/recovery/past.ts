@@ -32,7 +32,10 @@ export interface PastRequest {
   until: Until | undefined;
   /** Whether the input is the newest backup in `backups`. */
   isFolder: boolean | undefined;
-  /** Whether the result must reach the newest revision of the input. */
+  /**
+   * Whether the result must reach the newest revision of the input. If no such history holds the point, the result is
+   * the longest one, and begins after the point.
+   */
   isWhole?: boolean | undefined;
   /** The newest state of the input. Undefined if the database of a running member cannot be copied. */
   own: Span | undefined;
@@ -73,29 +76,44 @@ export async function findPast(input: OpenedInput, request: PastRequest): Promis
     const clusterId =
       wal && (await RecoveryInputs.read([wal], facts)).wals[0]?.wal.reader.metadata?.clusterId;
     const { likely, later } = await listPastBackups({ ...request, clusterId, skipped: input.name }, context);
-    const tryPath = async (path: string): Promise<Outcome> => {
+    const skipped = new Set<string>();
+    const tryPath = async (path: string, until: Until | undefined): Promise<Outcome> => {
       let backup: OpenedInput | undefined;
       try {
         backup = await openInput(path, {}, context);
         backup.assertSound();
-        const outcome = backup.isFile ? await tryBase(backup, search) : 'later';
+        if (!backup.isFile)
+          throw new CorruptError('kind.unknown', `it is a ${backup.kind}, and not a backup`);
+        const outcome = await tryBase(backup, { ...search, until });
         if (typeof outcome === 'object') hold(backup);
         else backup[Symbol.dispose]();
         return outcome;
       } catch (error) {
         backup?.[Symbol.dispose]();
         if (!isDataError(error) || error.code === 'bundle.identity') throw error;
+        if (error.code === 'io.not-found' && path === request.backups) throw error;
         notice?.(`${path} is skipped: ${context.names.withDisplayPaths(error.message)}`);
+        skipped.add(path);
         return 'later';
       }
     };
+    const { until, isWhole } = request;
+    const first = later.slice(0, 1);
     let outcome: Outcome = 'later';
+    const tooNew: string[] = [];
     // Without a WAL, the first backup after the point is the likeliest to hold it.
-    for (const path of wal ? likely : [...later, ...likely])
-      if (outcome === 'later') outcome = await tryPath(path);
-    if (typeof outcome !== 'object' && wal)
-      outcome = (await tryBase(undefined, search).catch(ignoreDataError)) ?? outcome;
-    for (const path of wal ? later : []) if (typeof outcome !== 'object') outcome = await tryPath(path);
+    for (const path of wal ? likely : [...first, ...likely]) {
+      outcome = await tryPath(path, until);
+      if (outcome !== 'later') break;
+      if (!skipped.has(path)) tooNew.unshift(path);
+    }
+    if (typeof outcome !== 'object' && wal) {
+      const whole = { ...search, until: isWhole ? undefined : until };
+      outcome = (await tryBase(undefined, whole).catch(ignoreDataError)) ?? outcome;
+    }
+    if (typeof outcome !== 'object' && wal && isWhole)
+      outcome = await findOldestContinued([...tooNew, ...later], (path) => tryPath(path, undefined));
+    else if (typeof outcome !== 'object' && wal && first[0]) outcome = await tryPath(first[0], until);
     if (typeof outcome !== 'object') throw await search.misses.toError();
     return { ...outcome, [Symbol.dispose]: () => held[Symbol.dispose]() };
   } catch (error) {
@@ -106,6 +124,25 @@ export async function findPast(input: OpenedInput, request: PastRequest): Promis
 
 /** After `later`, an older backup may hold the point. After `earlier`, none can. */
 type Outcome = Omit<Past, typeof Symbol.dispose> | 'later' | 'earlier';
+
+/** Bisects backups, which come oldest first. A WAL that continues one continues all later ones. */
+async function findOldestContinued(
+  paths: readonly string[],
+  tryPath: (path: string) => Promise<Outcome>,
+): Promise<Outcome> {
+  let oldest: Outcome = 'earlier';
+  for (let rest = paths; rest.length > 0;) {
+    const middle = Math.floor(rest.length / 2);
+    const outcome = await tryPath(rest[middle]!);
+    if (outcome === 'later') rest = rest.toSpliced(middle, 1);
+    else if (outcome === 'earlier') rest = rest.slice(middle + 1);
+    else {
+      oldest = outcome;
+      rest = rest.slice(0, middle);
+    }
+  }
+  return oldest;
+}
 
 /** Tries a backup, or else the empty database. Throws if it is damaged, or of another history. */
 async function tryBase(backup: OpenedInput | undefined, search: Search): Promise<Outcome> {

@@ -67,8 +67,8 @@ export interface StateOptions extends Pick<InputOptions, 'takesNewest'> {
   /** A backup or a folder of backups, in which a compacted point is searched. A folder as the input is its own. */
   backups?: string | undefined;
   /**
-   * Reads the newest state with the history since a backup in `backups`: the one that holds `since`, or else the newest.
-   * Fails with `mvcc.compacted` unless the WAL reaches back to that backup.
+   * Reads the newest state with the history since a backup in `backups`: the newest, or the one that holds `since`, or
+   * else the oldest that the WAL continues. Fails with `mvcc.compacted` if the WAL reaches back to none.
    */
   history?: { since: Until | undefined } | undefined;
   /** Path of a Kubernetes EncryptionConfiguration. Values that it has a key for are decrypted. */
@@ -438,6 +438,10 @@ async function openState(
         { rows: stored, revision: current, compactRevision, pacer },
         { wal, path, inputFlags },
       )));
+  if (isFolder && !past && point?.isOpenEnded) {
+    const { afterNewestError } = await import('./past-search.ts');
+    throw await afterNewestError({ backups: backups!, until: until! }, newest, pacer);
+  }
   if (past) context.notice?.(`reading the earlier history from ${past.origin}`, 'routine');
   if (point && !('revision' in until)) context.notice?.(`reading at ${point.message}`, 'routine');
   const revision = point?.revision ?? asked;

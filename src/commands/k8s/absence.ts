@@ -3,6 +3,7 @@ import { argument, sh, type ShellText } from '../../base/text/shell.ts';
 import { type Deletion, findDeletion } from '../../replay/deletion.ts';
 import type { KubeObjects } from '../../inspect/kube/objects.ts';
 import { findBackupsOfMember } from '../../host/member-backups.ts';
+import type { State } from '../../recovery/state.ts';
 import type { KubeOptions } from './input.ts';
 import { decodingFlags, type Selection } from './selection.ts';
 
@@ -33,14 +34,19 @@ export function deletedCommand(
   selection: Selection,
   options: KubeOptions & { isCompacted: boolean },
 ): ShellText {
-  const isRebuilt = state.base !== undefined && state.base.path !== state.path && !options.isCompacted;
-  const older = isRebuilt ? argument(state.base.path) : options.isCompacted ? olderBackups(state.path) : [];
-  const words = [older, argument(state.path), selection.toWords(), decodingFlags(options)];
+  const words = [
+    olderInput(state, options.isCompacted),
+    argument(state.path),
+    selection.toWords(),
+    decodingFlags(options),
+  ];
   return sh`etcdkit k8s deleted ${words}${state.ownFlags}`;
 }
 
-function olderBackups(path: string): ShellText {
-  const folder = findBackupsOfMember(path);
+function olderInput({ base, path }: State, isCompacted: boolean): ShellText {
+  if (!isCompacted) return base && base.path !== path ? sh`${argument(base.path)}` : sh``;
+  // The folder would lead to the backup that is too new again.
+  const folder = base ? undefined : findBackupsOfMember(path);
   return folder === undefined ? OLDER_BACKUP : sh`${argument(folder)}`;
 }
 

@@ -23,7 +23,7 @@ export function deletedText(
 ): string {
   const { path, incidents } = report;
   if (incidents.length === 0)
-    return wrapped('', describeNone(report, isFiltered), 2) + compactionLines(report);
+    return wrapped('', describeNone(report, isFiltered), 2) + backupLines(report) + compactionLines(report);
   const allRows = incidents.flatMap((incident) => listRows(incident, isVerbose));
   const rows = allRows.map((row) => row.filter(({ column }) => hasTimes(report) || column !== 'time'));
   const table = new Columns(rows);
@@ -33,7 +33,7 @@ export function deletedText(
     ...rows.map((row) => table.row(row)),
     commandLines(report, isVerbose),
     hasTimes(report)
-      ? ''
+      ? backupLines(report)
       : stepLines(
           `Each object is only as new as ${path}, because no WAL of ${report.missingFrom} reaches back to it`,
         ),
@@ -47,18 +47,36 @@ const hasTimes = ({ missingFrom, continuous }: K8sDeletedResult): boolean =>
 const sinceText = ({ sinceAt }: K8sDeletedResult): string =>
   sinceAt === null ? '' : ` since ${secondText(sinceAt)}`;
 
+/** Whether the list begins at a backup, and not at a time. */
+const beginsAtBackup = ({ path, missingFrom, continuous, sinceAt }: K8sDeletedResult): boolean =>
+  continuous && sinceAt === null && path !== missingFrom;
+
+/** Returns where the list of a rebuilt history begins. That is after the time asked for if the WAL is too short. */
+function startText(report: K8sDeletedResult, backup: string): string {
+  if (beginsAtBackup(report)) return ` since ${backup}`;
+  return report.next.length > 0 ? ` since revision ${report.compactRevision}` : sinceText(report);
+}
+
+/** A backup can have been taken between the deletion and the search for it. */
+function backupLines(report: K8sDeletedResult): string {
+  if (!beginsAtBackup(report)) return '';
+  return stepLines(
+    `For deletions before that backup, pass the folder of backups and a time, such as ${flagText('since')} 1d`,
+  );
+}
+
 function describeNone(report: K8sDeletedResult, isFiltered: boolean): string {
   const { path, missingFrom, newestAt, next } = report;
   const matching = isFiltered ? 'matching ' : '';
   if (missingFrom !== null && report.continuous)
-    return `${missingFrom} shows no ${matching}deletion${sinceText(report) || ` since ${path}`}`;
+    return `${missingFrom} shows no ${matching}deletion${startText(report, path)}`;
   if (missingFrom !== null) return `${path} has no ${matching}object that ${missingFrom} lacks`;
   const end = newestAt === null ? '' : `; its last dated write is of ${secondText(newestAt)}`;
   return `${path} shows no ${matching}deletion${next.length > 0 ? ' since its last compaction' : sinceText(report)}${end}`;
 }
 
 function summarize(report: K8sDeletedResult): string {
-  const { incidents, missingFrom, newestAt, sinceAt } = report;
+  const { path, incidents, missingFrom, newestAt, sinceAt } = report;
   const all = incidents.flatMap(({ objects }) => objects);
   const listed = hasTimes(report) ? all : all.filter(({ existsAgain }) => !existsAgain);
   const names = [...new Set(listed.filter(({ kind }) => kind === 'Namespace').map(({ name }) => name))];
@@ -68,7 +86,7 @@ function summarize(report: K8sDeletedResult): string {
       : `, with the ${names.length > 1 ? 'namespaces' : 'namespace'} ${joinWithAnd(names)}`;
   const count = plural(listed.length, 'object');
   if (missingFrom !== null && report.continuous)
-    return `${count} deleted in ${missingFrom}${sinceText(report) || ' since then'}${among}`;
+    return `${count} deleted${path === missingFrom ? '' : ` in ${missingFrom}`}${startText(report, 'then')}${among}`;
   if (missingFrom !== null) return `${count} that ${missingFrom} lacks${among}`;
   // Without a later dated write, a deletion can have any later time.
   const [newestMs, sinceMs] = [newestAt, sinceAt].map((time) => (time === null ? 0 : Date.parse(time)));

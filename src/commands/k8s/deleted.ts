@@ -32,9 +32,9 @@ export interface K8sDeletedOptions extends SelectionOptions, MissingOptions {
 
 /** The result of `k8sDeleted`. */
 export interface K8sDeletedResult extends Warned {
-  /** The input. For a folder, this is its newest backup. */
+  /** The input. For a folder, this is the backup that was read, or the member if its WAL needs none. */
   path: string;
-  /** The newer input, if there are two. The compaction and `next` are then not set. */
+  /** The newer input, if there are two. The compaction and `next` are then set only if they limit the list. */
   missingFrom: string | null;
   /** Whether the WAL of that input reaches back to the older one. If not, there are no times, and each object is as in the older one. */
   continuous: boolean;
@@ -84,11 +84,11 @@ export async function k8sDeleted(
   const fromHistory: Reader = (query, source) => readHistory(query, source, { ...options, sinceMs });
   if (missingFrom === undefined) return await withObjects(path, options, fromHistory);
 
-  const points = [...(sinceMs === undefined ? [] : [{ timeMs: sinceMs }]), undefined];
-  for (const point of (await hasWal(missingFrom, options, sharing)) ? points : []) {
+  if (await hasWal(missingFrom, options, sharing)) {
+    const point = sinceMs === undefined ? undefined : { timeMs: sinceMs };
     const opening = { ...options, backups: path, history: { since: point } };
     const result = await withObjects(missingFrom, opening, async (query, source) =>
-      sinceBackup(await fromHistory(query, source), query.objects.state, path),
+      sinceBackup(await fromHistory(query, source), query.objects.state),
     ).catch(ignoreGap);
     if (result) return result;
   }
@@ -115,9 +115,11 @@ function ignoreGap(error: unknown): undefined {
 }
 
 /** Turns the result for a member's rebuilt history into that of a comparison with its backup. */
-function sinceBackup(result: K8sDeletedResult, { base, path }: State, older: string): K8sDeletedResult {
-  const unset = { compactRevision: null, oldestAt: null, live: false, next: [], warnings: [] };
-  return { ...result, ...unset, path: base?.path ?? older, missingFrom: path, continuous: true };
+function sinceBackup(result: K8sDeletedResult, { base, path }: State): K8sDeletedResult {
+  const compared = { ...result, path: base?.path ?? path, missingFrom: path, continuous: true, live: false };
+  // Without a time, nothing before the backup was asked for.
+  const isWhole = result.sinceAt === null && !result.incidents.some(({ compacted }) => compacted);
+  return isWhole ? { ...compared, compactRevision: null, oldestAt: null, next: [], warnings: [] } : compared;
 }
 
 async function readComparison(

@@ -70,7 +70,7 @@ export const kvRestoreCommand = defineOperation({
   inputCount: 2,
   text(result, call) {
     // Without --quiet, the preview is printed before the first write.
-    const preview = call.flags.quiet ? previewText(result) : '';
+    const preview = call.flags.quiet ? previewText(result, listInputFlags(call)) : '';
     return (
       preview +
       (result.dryRun ? dryRunText(describeNextRun(call, result)) : outcomeText(result, call.flags.if))
@@ -83,7 +83,7 @@ export const kvRestoreCommand = defineOperation({
   async run(call, { perform, print }) {
     const showsPreview = chooseFormat(call) === 'simple' && !call.flags.quiet;
     const result = await perform(
-      showsPreview ? { onPreview: (preview) => writeReport(previewText(preview)) } : {},
+      showsPreview ? { onPreview: (preview) => writeReport(previewText(preview, listInputFlags(call))) } : {},
     );
     return print(result.dryRun ? { ...result, ...describeNextRun(call, result) } : result);
   },
@@ -94,6 +94,11 @@ export const kvRestoreCommand = defineOperation({
  * not an error. After a dry run, pass on its `previewRev`. Throws `rpc.status`, `kv.preview` and `CorruptError`.
  */
 export const kvRestore = kvRestoreCommand.call;
+
+function listInputFlags({ given }: CommandCall<typeof FLAGS>): ShellText[] {
+  const inputFlags = [...given].filter(([name]) => ['backups', 'wal-dir', 'identity'].includes(name));
+  return inputFlags.map(([name, value]) => option(name, value));
+}
 
 /** Returns the command that writes what a dry run has shown. It never contains a password. */
 function describeNextRun(

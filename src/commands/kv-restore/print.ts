@@ -47,7 +47,8 @@ export function listPreviewWarnings({
   ];
 }
 
-export function previewText(preview: KvRestorePreview): string {
+/** `inputFlags` are the flags that another command needs to read the same state. */
+export function previewText(preview: KvRestorePreview, inputFlags: readonly ShellText[]): string {
   const { path, sourceRevision, clusterRevision, previewedKeys, leasedCount, kubernetesCount } = preview;
   const reasons: Record<KeyAction, string> = {
     create: 'absent in the cluster',
@@ -77,7 +78,7 @@ export function previewText(preview: KvRestorePreview): string {
     );
   if (leasedCount > 0) text += line('leases', `${plural(leasedCount, 'key')} had a lease`);
   if (kubernetesCount === 0) return text;
-  const extract = sh`etcdkit k8s extract ${argument(path)} KIND -n NAMESPACE --rev ${sourceRevision} --apply-ready -o DIR`;
+  const extract = sh`etcdkit k8s extract ${[argument(path), inputFlags]} KIND -n NAMESPACE --rev ${sourceRevision} --apply-ready -o DIR`;
   return (
     text +
     line('warning', describeBypass(kubernetesCount)) +

@@ -288,6 +288,13 @@ test('prints one command for a definition and its objects in all namespaces', as
   }
 });
 
+test('counts the objects that were deleted just before their definition to its incident', async (t) => {
+  const removals = WIDGETS.slice(1).map(([removed]) => [removed, null] as const);
+  const path = writeKubeBackup(join(scratch(t), 'now.db'), [...WIDGETS, ...removals.toReversed()]);
+  const { incidents } = await k8sDeleted(path, {}, plainContext());
+  assert.deepEqual(extractOnly(t, incidents), ['first', 'second', 'widgets.example.com']);
+});
+
 test('prints one command for the objects of a definition that was installed again', async (t) => {
   const directory = scratch(t);
   const old = writeKubeBackup(join(directory, 'old.db'), [
