@@ -110,9 +110,12 @@ function faultAt(text: string, offset: number, reason = ''): YamlResult {
 
 function tryParse(text: string): YamlResult {
   try {
-    return { value: parse(text, OPTIONS) };
+    const value: unknown = parse(text, OPTIONS);
+    // This throws if an anchor contains itself, as go-yaml does.
+    JSON.stringify(value);
+    return { value };
   } catch (error) {
-    // The error of an unknown alias has no position.
+    // The error of an alias has no position.
     const [offset] = (error as Partial<YAMLError>).pos ?? [];
     return offset === undefined ? { fault: 'it is not valid YAML' } : faultAt(text, offset);
   }

@@ -1,10 +1,10 @@
 /** The file system of a host, which may be mounted below a directory. Links never lead out of that directory. */
-import { lstatSync, readFileSync, readlinkSync } from 'node:fs';
+import { lstatSync, readlinkSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { isDirectory, isReadDenied, listNames } from '../base/fs/directory.ts';
-import { ioError } from '../base/fs/io-error.ts';
 import { identityIfVisible } from '../base/fs/open-file-holders.ts';
 import { ToolError } from '../errors.ts';
+import { decodeText, readSmallFile } from '../base/fs/small-file.ts';
 
 /** Linux follows as many links in one path. */
 const LINKS_MAX = 40;
@@ -50,7 +50,7 @@ export class Root {
     if (id === undefined || this.path === '/') return false;
     // Clones of an image can share their id, but only a running system has entries in /proc.
     const isAtRest = isDirectory(this.resolve('/proc')) && this.list('/proc').length === 0;
-    return isAtRest || id !== (readIfThere(MACHINE_ID)?.trim() ?? '');
+    return isAtRest || id !== (readIfThere(MACHINE_ID)?.toString().trim() ?? '');
   }
 
   /** Returns the path on this machine for an absolute path of the host. The result is its own resolution. */
@@ -94,8 +94,14 @@ export class Root {
     return inner.split('/').filter((part) => part !== '' && part !== '.');
   }
 
-  /** Returns the text of a file, or undefined if it is missing. Throws other `io.` errors. */
+  /** Returns the text of a file, or undefined if it is missing. Throws like `readSmallFile`. */
   read(path: string): string | undefined {
+    const bytes = this.readBytes(path);
+    return bytes && decodeText(bytes);
+  }
+
+  /** Like {@link read}, for a program that knows no byte-order mark. */
+  readBytes(path: string): Buffer | undefined {
     return readIfThere(this.resolve(path));
   }
 
@@ -130,12 +136,13 @@ export function linkAt(path: string): string | undefined {
   }
 }
 
-function readIfThere(path: string): string | undefined {
+function readIfThere(path: string): Buffer | undefined {
   try {
-    return readFileSync(path, 'utf8');
+    return readSmallFile(path);
   } catch (error) {
-    if (['ENOENT', 'ENOTDIR', 'EISDIR'].includes((error as NodeJS.ErrnoException).code!)) return undefined;
-    throw ioError(error, { operation: 'open', path });
+    if (['io.not-found', 'io.not-a-directory', 'io.not-a-file'].includes((error as ToolError).code))
+      return undefined;
+    throw error;
   }
 }
 

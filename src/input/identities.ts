@@ -1,7 +1,6 @@
 /** Reads the secret keys of age from a file. */
-import { readFileSync } from 'node:fs';
-import { ioError } from '../base/fs/io-error.ts';
 import { UsageError } from '../errors.ts';
+import { readTextFile } from '../base/fs/small-file.ts';
 
 const SECRET_START = 'AGE-SECRET-KEY-';
 
@@ -16,13 +15,8 @@ export function assertNotSecretKey(path: string): void {
 /** Throws `io.` errors, and `usage` if the file holds no such key. */
 export function readIdentities(path: string): string[] {
   assertNotSecretKey(path);
-  let text: string;
-  try {
-    text = readFileSync(path, 'utf8');
-  } catch (error) {
-    throw ioError(error, { operation: 'open', path });
-  }
-  const keys = text.split('\n').flatMap((line) => (line.trim().startsWith(SECRET_START) ? line.trim() : []));
+  const lines = readTextFile(path).split(/[\r\n]/);
+  const keys = lines.map((line) => line.trim()).filter((line) => line.startsWith(SECRET_START));
   if (keys.length > 0) return keys;
   throw new UsageError('usage', `${path} holds no secret key of age`, {
     hint: 'pass the file that age-keygen wrote; SSH keys, plugins and passphrases need the age program',

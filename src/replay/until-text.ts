@@ -1,5 +1,5 @@
 /** Parses the value of `--until`, for the command line and for the library. */
-import { formatTime, parseTime, type ParsedTime, TIME_EXAMPLES } from '../base/text/time.ts';
+import { findUnclearZone, formatTime, type ParsedTime, parseTime, TIME_EXAMPLES } from '../base/text/time.ts';
 import type { Context } from '../context.ts';
 import { UsageError } from '../errors.ts';
 import type { Until } from './until.ts';
@@ -12,7 +12,7 @@ export function parseUntil(text: string, notice?: Notice): Until {
   if (digits !== undefined) return index ? { index: Number(digits) } : { revision: Number(digits) };
   const deletedKey = /^before-delete:(.+)$/s.exec(text)?.[1];
   if (deletedKey !== undefined) return { deletedKey };
-  const time = parseTime(text, Date.now());
+  const time = readTime('--until', text);
   if (time) return { timeMs: announce(text, time, notice) };
   throw new UsageError('usage', `--until: ${JSON.stringify(text)} is not a point in the history`, {
     hint: `pass a revision, index:N, before-delete:KEY, or a time such as ${TIME_EXAMPLES}`,
@@ -29,10 +29,20 @@ export function formatUntil(until: Until): string {
 
 /** Returns the value of `--since` in milliseconds since 1970. Throws and notifies like {@link parseUntil}. */
 export function parseSince(text: string, notice?: Notice): number {
-  const time = parseTime(text, Date.now());
+  const time = readTime('--since', text);
   if (time) return announce(text, time, notice);
   throw new UsageError('usage', `--since: ${JSON.stringify(text)} is not a time`, {
     hint: `pass a time such as ${TIME_EXAMPLES}`,
+  });
+}
+
+/** Throws `usage` for a zone that has no single meaning. */
+function readTime(label: string, text: string): ParsedTime | undefined {
+  const time = parseTime(text, Date.now());
+  const zone = time ? undefined : findUnclearZone(text);
+  if (zone === undefined) return time;
+  throw new UsageError('usage', `${label}: the zone ${zone} is ambiguous or unknown`, {
+    hint: `replace ${zone} with an offset such as +01:00, or leave it out for the zone of this host`,
   });
 }
 

@@ -7,6 +7,7 @@
 import { parseDuration } from '../base/text/duration.ts';
 import { UsageError } from '../errors.ts';
 import type { OutputKind } from '../output/name.ts';
+import { parseSize } from '../base/text/size.ts';
 
 interface FlagBase {
   /** One line of help. */
@@ -49,7 +50,7 @@ export type Flag = FlagBase &
   (
     | { kind: 'text' | 'boolean' | 'duration' | 'list' }
     | { kind: 'choice'; words: readonly string[] }
-    | { kind: 'integer'; min?: number }
+    | { kind: 'integer'; min?: number; isSize?: true }
   );
 
 /** Flag definitions by name. */
@@ -114,17 +115,28 @@ function readList(texts: readonly string[], { isVerbatim, keepsEmpty }: Flag): r
 function readValue(label: string, flag: Flag, text: string): string | number {
   switch (flag.kind) {
     case 'integer':
-      return readInteger(label, text, flag.min);
+      return readInteger(label, flag.isSize ? withoutUnit(label, text) : text, flag.min);
     case 'duration':
       return readDuration(label, text);
-    case 'choice':
-      if (!flag.words.includes(text)) {
-        throw new UsageError('usage', `${label} takes ${flag.words.join(', ')}, not ${JSON.stringify(text)}`);
-      }
-      return text;
+    case 'choice': {
+      const word = withoutPatch(text);
+      if (flag.words.includes(word)) return word;
+      throw new UsageError('usage', `${label} takes ${flag.words.join(', ')}, not ${JSON.stringify(text)}`);
+    }
     default:
       return text;
   }
+}
+
+/** Returns `3.7` for a release such as `v3.7.1`, and any other text unchanged. */
+export const withoutPatch = (text: string): string => text.replace(/^v?(\d+\.\d+)(?:\.\d+)?$/, '$1');
+
+function withoutUnit(label: string, text: string): string {
+  if (GO_INTEGER.test(text)) return text;
+  const sizeBytes = parseSize(text);
+  if (sizeBytes !== undefined) return BigInt(sizeBytes).toString();
+  const go = `strconv.ParseInt: parsing ${JSON.stringify(text)}: invalid syntax`;
+  throw invalidValue(label, text, { native: 'is not a size such as 1048576, 500MB or 8GiB', go });
 }
 
 /** Returns the error for an invalid flag value. The error carries both our message and the message of Go's pflag. */

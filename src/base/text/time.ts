@@ -1,5 +1,6 @@
 /** Parses and formats points in time. Forms that differ by country, such as 03/02/2026, are rejected. */
 import { parseDuration } from './duration.ts';
+import { toIsoOrder } from './time-forms.ts';
 
 export interface ParsedTime {
   /** Milliseconds since 1970. */
@@ -30,7 +31,9 @@ export function parseTime(given: string, nowMs: number): ParsedTime | undefined 
     return agoMs > 0
       ? { timeMs: Math.floor((nowMs - agoMs) / 1000) * 1000, reading: 'by the clock of this host' }
       : undefined;
-  const { day, clock, zone } = ABSOLUTE.exec(text)?.groups ?? {};
+  if (/^@\d{1,11}(?:\.\d+)?$/.test(text))
+    return { timeMs: Math.floor(Number(text.slice(1)) * 1000), reading: undefined };
+  const { day, clock, zone } = ABSOLUTE.exec(toIsoOrder(text))?.groups ?? {};
   if (day === undefined && clock === undefined) return undefined;
   const offset = zone === undefined ? '' : /\d/.test(zone) ? zone.replace(/:?(\d\d)$/, ':$1') : 'Z';
   const timeOn = (date: string): number =>
@@ -46,6 +49,12 @@ export function parseTime(given: string, nowMs: number): ParsedTime | undefined 
     timeMs,
     reading: `in the time zone of this host, ${Intl.DateTimeFormat().resolvedOptions().timeZone ?? 'UTC'}`,
   };
+}
+
+/** Returns the abbreviation that keeps {@link parseTime} from reading a text, such as `CST`. */
+export function findUnclearZone(given: string): string | undefined {
+  const [, rest, zone] = /^(.*:[\d.]+) ([a-z]{2,5})$/.exec(toIsoOrder(given.trim().toLowerCase())) ?? [];
+  return rest !== undefined && ABSOLUTE.test(rest) ? zone!.toUpperCase() : undefined;
 }
 
 /** Returns the date some days before now, at an offset such as `+01:00`. An empty offset is the local zone. */

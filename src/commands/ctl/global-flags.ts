@@ -31,11 +31,13 @@ export const CTL_FLAGS = {
   },
   'max-request-bytes': {
     kind: 'integer',
+    isSize: true,
     default: '0',
     text: 'Send no request above this size; 0 means 2 MiB',
   },
   'max-recv-bytes': {
     kind: 'integer',
+    isSize: true,
     default: '0',
     text: 'Accept no response above this size; 0 means 2 GiB',
   },

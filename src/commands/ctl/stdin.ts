@@ -43,7 +43,7 @@ export class CtlInput {
   /** Returns a password. On a terminal it prompts on stderr, and does not echo. */
   async password(prompt: string): Promise<string> {
     if (this.#stream || !process.stdin.isTTY)
-      return ((await this.line()) ?? decodeString(await this.rest())).replace(/\r$/, '');
+      return ((await this.line()) ?? decodeString(await this.rest())).replaceAll(/^\ufeff|\r$/g, '');
     const typed = await (await import('../../ui/password.ts')).readPassword(prompt);
     assertExactLogin(typed);
     return typed;

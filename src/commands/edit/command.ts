@@ -3,7 +3,6 @@ import { UsageError } from '../../errors.ts';
 import type { CommandCall } from '../../ui/command.ts';
 import type { Flags } from '../../ui/flags.ts';
 import { defineOperation } from '../../ui/operation.ts';
-import { readPassword } from '../../ui/password.ts';
 import { SHARED_FLAGS } from '../../ui/shared-flags.ts';
 import { editText } from './print.ts';
 
@@ -77,7 +76,8 @@ export const editCommand = defineOperation({
  */
 export const edit = editCommand.call;
 
-const askPassword = (user: string): Promise<string> => readPassword(`New password of ${user}: `);
+const askPassword = async (user: string): Promise<string> =>
+  await (await import('../../ui/password.ts')).readNewPasswordOf(user);
 
 function readPath({ flags }: CommandCall<typeof FLAGS>): string {
   const path = flags['data-dir'];

@@ -1,4 +1,5 @@
 /** Reads and writes the small files of a host: the settings of etcd, and the record of a stop. */
+import { isUtf8 } from 'node:buffer';
 import { realpathSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { isThere } from '../../base/fs/directory.ts';
@@ -7,6 +8,7 @@ import { readFileAttributes } from '../../base/fs/ownership.ts';
 import { readResolved, withResolved } from '../../base/fs/resolution.ts';
 import { stageFile } from '../../base/fs/staging.ts';
 import type { FileTexts } from '../../host/edit.ts';
+import { decodeText } from '../../base/fs/small-file.ts';
 
 /** Creates the missing directories above a path. */
 export function makeParents(disk: Disk, path: string): void {
@@ -17,7 +19,11 @@ export function makeParents(disk: Disk, path: string): void {
 }
 
 /** Returns the text of a file that is to be edited, or an empty text. Throws `io.link` if another user redirects it. */
-export const readForEdit = (path: string): string => (isThere(path) ? readResolved(path).toString() : '');
+export function readForEdit(path: string): string {
+  const bytes = isThere(path) ? readResolved(path) : Buffer.alloc(0);
+  // The mark of UTF-8 stays, because it has an effect on systemd. YAML in UTF-16 means the same in UTF-8.
+  return isUtf8(bytes) ? bytes.toString() : decodeText(bytes);
+}
 
 /** Replaces each file atomically, and keeps its owner and its mode. Throws `io.` errors. */
 export function writeFiles(disk: Disk, texts: FileTexts): void {

@@ -46,6 +46,8 @@ export const migrateCommand = defineOperation({
   inputs: ({ flags }) => [flags['data-dir']],
   text: migrateText,
   async run(call, { perform, print }) {
+    // etcdutl takes neither a v nor a patch.
+    if (call.style.compat) (await import('./plan.ts')).parseTarget(call.flags['target-version']);
     const result = await perform();
     try {
       // etcdutl prints nothing to stdout.

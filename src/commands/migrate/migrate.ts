@@ -52,6 +52,7 @@ import {
 import { removeLeftovers } from '../../output/rewrite/replacement.ts';
 import type { Filled, RunOptions, Warned } from '../../ui/options.ts';
 import { step } from '../../base/text/step.ts';
+import { withoutPatch } from '../../ui/flags.ts';
 import { withVersionDoubt } from './doubt.ts';
 import { canEditInPlace, editInPlace, stageSegment, stageSnap } from './files.ts';
 import { type MigrationPlan, parseTarget, planAll } from './plan.ts';
@@ -125,7 +126,7 @@ async function run(
   onCommit: Job['onCommit'],
 ): Promise<MigrateResult> {
   const { walDir, dryRun = false } = options;
-  const target = parseTarget(options.targetVersion);
+  const target = parseTarget(withoutPatch(options.targetVersion));
   const source = dryRun ? dataDir : requireLocalPath(dataDir, 'migrate');
   using input = await openInput(source, { walDir, skipsLevelCopy: true, isInPlace: true }, context);
   input.assertSound();

@@ -1,5 +1,5 @@
 /** Prepares a bare host as the only node of a restored kubeadm cluster: its name, address, files and configuration. */
-import { readFileSync } from 'node:fs';
+import { statSync } from 'node:fs';
 import { isIP, isIPv6 } from 'node:net';
 import { hostname } from 'node:os';
 import { join, posix, relative } from 'node:path';
@@ -16,6 +16,7 @@ import { KUBELET_KUBECONFIG, type NewNode, planNewNode } from '../../host/new-no
 import type { Root } from '../../host/root.ts';
 import { OutputFile } from '../../output/file.ts';
 import type { Step } from '../../base/text/step.ts';
+import { readTextFile, SMALL_FILE_BYTES_MAX } from '../../base/fs/small-file.ts';
 import { type KubeadmCluster, listPathFlags, readKubeadmCluster } from './kubeadm-cluster.ts';
 import type { RestoreRequest } from './request.ts';
 import type { RestoreResult } from './result.ts';
@@ -46,7 +47,9 @@ export async function prepareNewNode(
   const root = openRoot(options.root);
   if (!isBareHost(root)) return undefined;
   const restoredDir = result.members[0]!.dataDir!;
-  const keysPath = result.includedPaths.find((path) => ENCRYPTION_KIND.test(readFileSync(path, 'utf8')));
+  const keysPath = result.includedPaths.find(
+    (path) => statSync(path).size <= SMALL_FILE_BYTES_MAX && ENCRYPTION_KIND.test(readTextFile(path)),
+  );
   const cluster = await readKubeadmCluster(restoredDir, keysPath, context);
   if (!cluster) return undefined;
 

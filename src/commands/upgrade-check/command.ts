@@ -22,6 +22,7 @@ const FLAGS = {
   ...HOST_FLAGS,
   'quota-backend-bytes': {
     kind: 'integer',
+    isSize: true,
     text: 'Assume this quota; 0 is 2 GiB (default: from the settings, or 0)',
   },
   'max-learners': {

@@ -42,6 +42,7 @@ const FLAGS = {
   },
   'max-size': {
     kind: 'integer',
+    isSize: true,
     min: 1,
     text: 'Reject archives that unpack to more bytes (default: 256 GiB)',
   },

@@ -157,7 +157,10 @@ function decodeRule(rule: JsonObject): Rule {
   const providers = itemsOf(rule['providers']);
   const keys: NamedKey[] = [];
   for (const [provider, decrypt] of Object.entries(PROVIDERS))
-    for (const { name, secret } of providers.flatMap((item) => itemsOf(membersOf(item[provider])['keys']))) {
+    for (const key of providers.flatMap((item) => itemsOf(membersOf(item[provider])['keys']))) {
+      const { secret } = key;
+      // YAML reads a name such as 2026 as a number.
+      const name = typeof key['name'] === 'number' ? String(key['name']) : key['name'];
       if (typeof name !== 'string' || typeof secret !== 'string') continue;
       const bytes = Buffer.from(secret, 'base64');
       const prefix = encodePrefix(provider, name);

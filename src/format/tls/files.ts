@@ -1,11 +1,10 @@
 /** Reads key pairs and CA certificates as Go does, and with its messages. */
 import { createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto';
-import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createSecureContext, rootCertificates } from 'node:tls';
 import { isDirectory, isFile, listNames } from '../../base/fs/directory.ts';
-import { ioError } from '../../base/fs/io-error.ts';
 import { UsageError } from '../../errors.ts';
+import { readSmallFile, readTextFile } from '../../base/fs/small-file.ts';
 import { pemBlocks } from './pem.ts';
 import { certificatesIn } from './trust.ts';
 
@@ -61,14 +60,8 @@ export function readClientKeyPair({ certFile, keyFile }: PairPaths): KeyPair | u
   return pair;
 }
 
-/** Reads a TLS file of a client. Throws `io.` errors. */
-export function readClientFile(path: string): Buffer {
-  try {
-    return readFileSync(path);
-  } catch (error) {
-    throw ioError(error, { operation: 'open', path });
-  }
-}
+/** Reads a TLS file of a client. Throws like `readTextFile`. */
+export const readClientFile = (path: string): Buffer => Buffer.from(readTextFile(path));
 
 function unusablePair({ certFile, keyFile }: PairPaths, cause: unknown): UsageError {
   const message = `cannot use the certificate ${certFile} with the key ${keyFile}: ${(cause as Error).message}`;
@@ -156,20 +149,11 @@ export function systemAuthorities(): string[] {
   return bundle === undefined && !file ? [...found, ...rootCertificates] : found;
 }
 
-const REASONS: Readonly<Record<string, string>> = {
-  ENOENT: 'no such file or directory',
-  EACCES: 'permission denied',
-  EISDIR: 'is a directory',
-  ENOTDIR: 'not a directory',
-};
-
 /** Reads a file. Throws `server.config` with Go's message. */
 export function readConfigured(path: string): Buffer {
   try {
-    return readFileSync(path);
+    return readSmallFile(path);
   } catch (cause) {
-    const { code = '', message } = cause as NodeJS.ErrnoException;
-    const operation = code === 'EISDIR' ? 'read' : 'open';
-    throw new UsageError('server.config', `${operation} ${path}: ${REASONS[code] ?? message}`, { cause });
+    throw new UsageError('server.config', (cause as Error).message, { cause });
   }
 }

@@ -1,5 +1,4 @@
 /** Finds the members of this host and diagnoses their facts, or replays recorded ones. */
-import { openFile, readAt } from '../../base/fs/source.ts';
 import { plural } from '../../base/text/humanize.ts';
 import { ToolError, UsageError } from '../../errors.ts';
 import { diagnose, type Diagnosis } from './diagnosis.ts';
@@ -20,8 +19,8 @@ import { parseUrls } from '../../format/urls.ts';
 import { flagText } from '../../ui/flags.ts';
 import { type ExamineOptions, readHostOptions } from '../options.ts';
 import { hintSteps } from '../../base/text/step.ts';
+import { readTextFile } from '../../base/fs/small-file.ts';
 
-const FACTS_BYTES_MAX = 4 << 20;
 /** The longest delay of a timer. */
 const TIMEOUT_MS_MAX = 2 ** 31 - 1;
 
@@ -101,9 +100,7 @@ function stateOf({ verdict, cause, warnings }: Diagnosis): string {
 
 /** Diagnoses the facts in the output of `doctor --json`. Throws `usage` and `io.` errors. */
 export function replayFacts(path: string): Diagnosis {
-  using source = openFile(path);
-  const json = Buffer.from(readAt(source, 0, Math.min(source.size, FACTS_BYTES_MAX))).toString();
-  return diagnose(parseFacts(json, path));
+  return diagnose(parseFacts(readTextFile(path), path));
 }
 
 /** A template can put a key in the place of its path, as PEM or as base64 of that. A lost line break can add a token to a path. */

@@ -22,7 +22,9 @@ interface FirstVersion {
 export const saveFacts = (facts: DoctorFacts): object => ({ version: VERSION, ...facts });
 
 /** Returns the facts in the output of `doctor --json`. Throws `format.newer`, and `usage` for any other text. */
-export function parseFacts(json: string, file: string): DoctorFacts {
+export function parseFacts(text: string, file: string): DoctorFacts {
+  // `ssh -t` adds the prompt of sudo, and its own last line.
+  const json = text.slice(Math.max(text.search(/\{\s*"/), 0), text.lastIndexOf('}') + 1);
   const report = parseStored(json) as { facts?: FirstVersion } | null | undefined;
   const marker = readMarker(report?.facts);
   assertReadableVersion(marker, { known: VERSION, file, what: 'the facts' });

@@ -10,7 +10,8 @@ import { listOpenFiles, listPids, readProcessFile } from '../processes.ts';
 import type { Root } from '../root.ts';
 import { type EtcdSettings, readLaunch, settingList } from '../settings/launch.ts';
 import { readPodProgram } from './static-pod.ts';
-import { expandWords, readUnitCommand } from './unit.ts';
+import { readUnitCommand } from './unit.ts';
+import { expandWords } from './unit-syntax.ts';
 
 export const RANCHER_UNITS = { k3s: 'k3s', rke2: 'rke2-server' } as const;
 export type RancherKind = keyof typeof RANCHER_UNITS;

@@ -1,5 +1,4 @@
 /** Reads etcd from the files of a systemd unit. Source: systemd.unit(5), systemd.service(5), systemd.exec(5). */
-import { hostname } from 'node:os';
 import { basename, posix } from 'node:path';
 import { isFile } from '../../base/fs/directory.ts';
 import { dataDirOf, HOLD_DROP_IN, type Host, localPathIn, type Service, shownPathOf } from '../host.ts';
@@ -7,6 +6,7 @@ import { findProgram, isWrapperScript } from '../program.ts';
 import { linkAt, type Root } from '../root.ts';
 import { readLaunch, startsMember } from '../settings/launch.ts';
 import { apiServerOf } from './static-pod.ts';
+import { parseCommand, parseVariables, readServiceSection, wordsOf } from './unit-syntax.ts';
 
 /** In the order of their precedence. */
 const DIRECTORIES = ['/etc', '/run', '/usr/local/lib', '/usr/lib', '/lib'].map(
@@ -23,10 +23,6 @@ const WRAPPERS = ['nice', 'ionice', 'chrt', 'taskset', 'numactl'];
 const SHELL_START = /^\s*(?:GO[A-Z]+=\S+\s+)*(?:exec\s+)?/;
 const REDIRECTIONS = /(?:\s+[12&]?>>?\s*(?:&[12]|[\w./-]+))*\s*$/;
 const SHELL_SYNTAX = /[$`;&|<>(){}~#\n]/;
-const WORD = /(?:"(?:[^"\\]|\\.)*"|'[^']*'|\\.?|[^\s"'\\])+/gs;
-/** A name, the quoted parts at the start of its value, and the rest, in which quotes and `#` are ordinary text. */
-const ASSIGNMENT =
-  /^[ \t]*([A-Za-z_]\w*)[ \t]*=[ \t]*((?:(?:"(?:[^"\\]|\\.)*"|'[^']*')[ \t]*)*)((?:[^\n\\]|\\.)*)/gms;
 
 /** Returns whether a word names the program etcd, as in `/opt/bin/etcd-3.6`. */
 export const isEtcdProgram = (word: string): boolean => /^etcd(?:-v?[\d.]+)?$/.test(basename(word));
@@ -100,7 +96,7 @@ interface UnitCommand {
 /** Returns undefined if the unit does not exist or has no command. */
 export function readUnitCommand(root: Root, name: string): UnitCommand | undefined {
   const paths = filesOf(root, name);
-  const directives = directivesOf(root, name, paths);
+  const { directives } = readServiceSection(root, name, paths);
   const words = wordsOf(directives.get('ExecStart')?.at(-1) ?? '');
   if (words.length === 0) return undefined;
   return { source: paths[0]!, words, readVariables: () => variablesOf(root, directives) };
@@ -125,12 +121,12 @@ function variablesOf(root: Root, directives: ReadonlyMap<string, string[]>): Uni
   const found: UnitVariables = { environment, sources: new Map(), paths: [], missingPaths: [] };
   for (const listed of (directives.get('EnvironmentFile') ?? []).flatMap((one) => expandGlob(root, one))) {
     const path = root.resolve(listed.replace(/^-/, ''));
-    const text = root.read(path);
-    if (text !== undefined) found.paths.push(path);
+    const bytes = root.readBytes(path);
+    if (bytes) found.paths.push(path);
     else if (!listed.startsWith('-')) found.missingPaths.push(path);
-    for (const [, key, quoted, rest] of (text ?? '').matchAll(ASSIGNMENT)) {
-      environment[key!] = wordsOf(quoted!).join('') + rest!.replaceAll(/\\\n|\\(.)/g, '$1').trim();
-      found.sources.set(key!, path);
+    for (const [key, value] of bytes ? parseVariables(bytes) : []) {
+      environment[key] = value;
+      found.sources.set(key, path);
     }
   }
   for (const word of (directives.get('UnsetEnvironment') ?? []).flatMap(wordsOf)) {
@@ -154,7 +150,7 @@ export function launcherOfUnit(root: Root): { source: string; program: string } 
 
 function readUnit(root: Root, name: string): Host | undefined {
   const paths = filesOf(root, name);
-  const directives = directivesOf(root, name, paths);
+  const { directives, unknown } = readServiceSection(root, name, paths);
   const last = (key: string): string | undefined => directives.get(key)?.at(-1);
   // systemd copies each credential to a directory that exists only while the unit runs.
   const credentials = new Map(
@@ -174,7 +170,9 @@ function readUnit(root: Root, name: string): Host | undefined {
     ...paths.filter((path) => path !== dropIn).map((path) => ({ path, form: 'unit' as const })),
     ...variablePaths.map((path) => ({ path, form: 'variables' as const })),
   ];
-  const { command, isPlain } = commandOf(withCredentials(last('ExecStart') ?? ''), environment);
+  const { command, isPlain } = findEtcdCommand(
+    parseCommand(withCredentials(last('ExecStart') ?? ''), environment),
+  );
   const [program, ...args] = command;
   if (program === undefined || !startsMember(args)) return undefined;
   if (directives.get('ExecStart')!.length > 1 && last('Type') !== 'oneshot')
@@ -207,6 +205,11 @@ function readUnit(root: Root, name: string): Host | undefined {
   const obstacles = [
     [last('RootDirectory') ?? last('RootImage'), 'gives etcd a root of its own'],
     [last('NetworkNamespacePath'), 'gives etcd a network of its own'],
+    [unknown, `uses ${unknown}, which etcdkit does not expand`],
+    [
+      /\bETCD_/.test(directives.get('PassEnvironment')?.join(' ') ?? ''),
+      'passes settings of systemd to etcd',
+    ],
     [writesSettings, 'writes settings of etcd at each start'],
     [!isPlain, 'starts etcd through a shell'],
     [programPath !== undefined && isWrapperScript(programPath), `starts etcd through the script ${program}`],
@@ -277,7 +280,9 @@ function filesOf(root: Root, name: string): string[] {
   const unit = first(name) ?? first(template);
   if (unit === undefined || !isFile(unit)) return [];
   const aliases = [...aliasesOf(root)].flatMap(([alias, target]) => (target === name ? alias : []));
-  const folders = [name, template, ...aliases, 'service'].map((one) => `${one}.d`);
+  // `etcd-.service.d` applies to every unit whose name begins with `etcd-`.
+  const prefixes = [...name.matchAll(/(?<!@.*)-/g)].map(({ index }) => `${name.slice(0, index + 1)}.service`);
+  const folders = [name, template, ...prefixes.toReversed(), ...aliases, 'service'].map((one) => `${one}.d`);
   const dropIns = new Set(
     DIRECTORIES.flatMap((directory) => folders.flatMap((one) => root.list(`${directory}/${one}`))),
   );
@@ -285,70 +290,9 @@ function filesOf(root: Root, name: string): string[] {
   return [unit, ...sorted.map((file) => folders.flatMap((one) => first(file, one) ?? [])[0]!).filter(isFile)];
 }
 
-/** Returns the values of each directive in the section `Service`. An empty value drops the earlier ones. */
-function directivesOf(root: Root, name: string, paths: readonly string[]): Map<string, string[]> {
-  const stem = name.replace(/\.service$/, '');
-  const [prefix = stem, instance = ''] = stem.split('@');
-  const host = (root.path === '/' ? undefined : root.read('/etc/hostname')?.trim()) ?? hostname();
-  const specifiers: Record<string, string> = {
-    H: host,
-    l: host.split('.')[0]!,
-    n: name,
-    N: stem,
-    p: prefix,
-    i: instance,
-    I: instance.replaceAll('-', '/'),
-    S: '/var/lib',
-    E: '/etc',
-    '%': '%',
-  };
-  const directives = new Map<string, string[]>();
-  for (const path of paths) {
-    const text = root
-      .read(path)!
-      .replaceAll(/^\s*[#;].*\n?/gm, '')
-      .replaceAll(/\\\r?\n/g, ' ');
-    const sections = text
-      .split(/^(?=\s*\[)/m)
-      .filter((section) => section.trimStart().startsWith('[Service]'));
-    for (const [, key, value] of sections.join('').matchAll(/^[ \t]*(\w+)[ \t]*=[ \t]*(.*?)[ \t]*$/gm)) {
-      const expanded = value!.replaceAll(/%(.)/g, (whole, letter: string) => specifiers[letter] ?? whole);
-      directives.set(key!, expanded === '' ? [] : [...(directives.get(key!) ?? []), expanded]);
-    }
-  }
-  return directives;
-}
-
-const unquote = (word: string): string =>
-  word.replaceAll(
-    /"((?:[^"\\]|\\.)*)"|'([^']*)'|\\(.)/gs,
-    (_, double?: string, single?: string, escaped?: string) =>
-      double?.replaceAll(/\\\n|\\(["\\$`])/g, '$1') ?? single ?? escaped!,
-  );
-
-const wordsOf = (text: string): string[] => (text.match(WORD) ?? []).map(unquote);
-
-/** Replaces the variables in the words of a command. `$NAME` can become several words, and `${NAME}` cannot. */
-export function expandWords(
-  words: readonly string[],
-  environment: Readonly<Record<string, string>>,
-): string[] {
-  return words.flatMap((word) => {
-    const name = /^\$(\w+)$/.exec(word)?.[1];
-    if (name !== undefined) return wordsOf(environment[name] ?? '');
-    return word.replaceAll(/\$\{(\w+)\}/g, (_, inner: string) => environment[inner] ?? '');
-  });
-}
-
 /** Returns the `ExecStart` lines of a unit. */
 export const readStartLines = (root: Root, name: string): string[] =>
-  directivesOf(root, name, filesOf(root, name)).get('ExecStart') ?? [];
-
-const commandOf = (
-  line: string,
-  environment: Readonly<Record<string, string>>,
-): ReturnType<typeof findEtcdCommand> =>
-  findEtcdCommand(expandWords(wordsOf(line.replace(/^[-@:+!]+/, '')), environment));
+  readServiceSection(root, name, filesOf(root, name)).directives.get('ExecStart') ?? [];
 
 /**
  * Returns etcd and its arguments, or nothing if the words start another program. `isPlain` is false if a shell may change

@@ -2,9 +2,9 @@
  * Reads `--config-file`: YAML whose keys are etcd's flag names, except for a few nested groups. As in etcd, durations
  * are integer nanoseconds and URL lists are single strings (etcd v3.6 server/embed/config.go).
  */
-import { readFileSync } from 'node:fs';
-import { UsageError } from '../../errors.ts';
+import { type ToolError, UsageError } from '../../errors.ts';
 import { parseGoYaml } from '../../format/yaml.ts';
+import { readTextFile } from '../../base/fs/small-file.ts';
 import { isServeFlag, OWN_FLAGS, SERVE_FLAG_NAMES, SERVE_FLAGS, type ServeFlag } from './flags.ts';
 
 /** A value and its origin for messages: `--name`, `ETCD_NAME` or `name in etcd.yml`. */
@@ -120,10 +120,10 @@ function parseFile(file: string): unknown {
 
 function readText(file: string): string {
   try {
-    return readFileSync(file, 'utf8');
+    return readTextFile(file);
   } catch (cause) {
-    const { code, message } = cause as NodeJS.ErrnoException;
-    throw new ConfigFileError(file, code === 'ENOENT' ? 'it is missing' : message, cause);
+    const { code, message } = cause as ToolError;
+    throw new ConfigFileError(file, code === 'io.not-found' ? 'it is missing' : message, cause);
   }
 }
 

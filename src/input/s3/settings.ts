@@ -1,7 +1,6 @@
 /** Reads the `AWS_*` variables and the profile, where the SDK would read them by other rules than the AWS CLI. */
-import { readFileSync } from 'node:fs';
-import { ioError } from '../../base/fs/io-error.ts';
 import { ToolError } from '../../errors.ts';
+import { readTextFile } from '../../base/fs/small-file.ts';
 import type * as Sdk from './sdk.ts';
 
 const DEFAULT_REGION = 'us-east-1';
@@ -89,11 +88,8 @@ function keysInVariables(): Sdk.S3ClientConfig {
 
 function readCa(path: string | undefined): { ca?: Buffer } {
   try {
-    return path === undefined ? {} : { ca: readFileSync(path) };
+    return path === undefined ? {} : { ca: Buffer.from(readTextFile(path)) };
   } catch (error) {
-    throw new ToolError(
-      's3.failed',
-      `the CA bundle: ${ioError(error, { operation: 'open', path: path! }).message}`,
-    );
+    throw new ToolError('s3.failed', `the CA bundle: ${(error as Error).message}`);
   }
 }

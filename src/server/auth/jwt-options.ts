@@ -9,10 +9,9 @@ import {
   type KeyObject,
   X509Certificate,
 } from 'node:crypto';
-import { readFileSync } from 'node:fs';
-import { ioError } from '../../base/fs/io-error.ts';
 import { parseDuration } from '../../base/text/duration.ts';
 import { UsageError } from '../../errors.ts';
+import { readSmallFile } from '../../base/fs/small-file.ts';
 
 interface KeyKind {
   /** Value of `KeyObject.asymmetricKeyType`. */
@@ -136,10 +135,10 @@ function keyFileOf(options: ReadonlyMap<string, string>, option: string): KeyFil
   const path = options.get(option) ?? '';
   if (path === '') return undefined;
   try {
-    const bytes = readFileSync(path);
+    const bytes = readSmallFile(path);
     return bytes.length > 0 ? { option, path, bytes } : undefined;
   } catch (error) {
-    const { message } = ioError(error, { operation: 'open', path });
+    const { message } = error as Error;
     throw invalidOptions(`${option}: ${message}`, INVALID_AUTH_OPTIONS, error);
   }
 }

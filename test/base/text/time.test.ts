@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { formatTime, parseTime } from '../../../src/base/text/time.ts';
+import { findUnclearZone, formatTime, parseTime } from '../../../src/base/text/time.ts';
 
 const NOW_MS = Date.parse('2026-03-02T12:00:00.250Z');
 
@@ -18,6 +18,23 @@ test('reads dates, times of day and durations', (t) => {
     '13:30': '2026-03-01T12:30:00Z',
     '00:30+13:00': '2026-03-02T11:30:00Z',
     'yesterday 14:00Z': '2026-03-01T14:00:00Z',
+    'Mon Mar  2 09:01:40 UTC 2026': '2026-03-02T09:01:40Z',
+    'Mon Mar  2 12:01:40 AM CET 2026': '2026-03-01T23:01:40Z',
+    'Mon 02 Mar 2026 09:01:40 PM EST': '2026-03-03T02:01:40Z',
+    'Mon  2 Mar 09:01:40 GMT 2026': '2026-03-02T09:01:40Z',
+    'Mon Mar  2 09:01:40 +03 2026': '2026-03-02T06:01:40Z',
+    'Mon Mar  2 09:01:40 2026': '2026-03-02T08:01:40Z',
+    'Mon, 02 Mar 2026 09:01:40 +0100': '2026-03-02T08:01:40Z',
+    '2026-03-02T09:01:40,250000000+00:00': '2026-03-02T09:01:40.250Z',
+    '@1772442100': '2026-03-02T09:01:40Z',
+    'Mon 2026-03-02 09:01:40 JST': '2026-03-02T00:01:40Z',
+    '2026-03-02 09:01:40 +0000 UTC': '2026-03-02T09:01:40Z',
+    '2026-03-02 09:01:40.5 +0800 CST m=+0.000012': '2026-03-02T01:01:40.500Z',
+    '2026/03/02 09:01:40': '2026-03-02T08:01:40Z',
+    '20260302T090140Z': '2026-03-02T09:01:40Z',
+    '20260302T090140.452Z': '2026-03-02T09:01:40.452Z',
+    '~2026-03-02T09:01:40Z': '2026-03-02T09:01:40Z',
+    '12:15 pm': '2026-03-02T11:15:00Z',
     '1h': '2026-03-02T11:00:00Z',
     '1h30m ago': '2026-03-02T10:30:00Z',
     '2 days 5 minutes ago': '2026-02-28T11:55:00Z',
@@ -44,4 +61,12 @@ test('rejects ambiguous and impossible times', () => {
     '9:00 CET',
   ])
     assert.equal(parseTime(text, NOW_MS), undefined, text);
+});
+
+test('names a zone that has several meanings', () => {
+  for (const zone of ['CST', 'IST', 'PST', 'XYZT']) {
+    const text = `Mon Mar  2 09:01:40 ${zone} 2026`;
+    assert.deepEqual([parseTime(text, NOW_MS), findUnclearZone(text)], [undefined, zone]);
+  }
+  assert.equal(findUnclearZone('2026-02-31 09:00 CET'), undefined);
 });

@@ -1,0 +1,45 @@
+/** The one reader of small files: settings, keys, certificates, passwords and facts. It also reads pipes. */
+import { closeSync, fstatSync, openSync, readSync } from 'node:fs';
+import { legacyHookDecode } from '@exodus/bytes/encoding-lite.js';
+import { UsageError } from '../../errors.ts';
+import { ioError } from './io-error.ts';
+
+/** Above the 10 MB that the kubelet allows for a manifest. */
+export const SMALL_FILE_BYTES_MAX = 16 << 20;
+const CHUNK_BYTES = 1 << 16;
+
+/** Decodes UTF-8, or the UTF-16 that a byte-order mark announces. The mark is dropped. */
+export const decodeText = (bytes: Uint8Array): string => legacyHookDecode(bytes);
+
+/** Throws `usage` above {@link SMALL_FILE_BYTES_MAX}. */
+export function assertSmall(name: string, sizeBytes: number): void {
+  if (sizeBytes > SMALL_FILE_BYTES_MAX)
+    throw new UsageError(
+      'usage',
+      `${name} is larger than ${SMALL_FILE_BYTES_MAX >> 20} MiB, the limit for settings, keys and facts`,
+    );
+}
+
+/** Throws `io.` errors, and like {@link assertSmall}. */
+export function readSmallFile(path: string): Buffer {
+  let fd: number | undefined;
+  try {
+    fd = openSync(path, 'r');
+    assertSmall(path, fstatSync(fd).size);
+    const chunks: Buffer[] = [];
+    for (let sizeBytes = 0; ;) {
+      const chunk = Buffer.allocUnsafe(CHUNK_BYTES);
+      const count = readSync(fd, chunk);
+      if (count === 0) return Buffer.concat(chunks);
+      assertSmall(path, (sizeBytes += count));
+      chunks.push(chunk.subarray(0, count));
+    }
+  } catch (error) {
+    throw ioError(error, { operation: fd === undefined ? 'open' : 'read', path });
+  } finally {
+    if (fd !== undefined) closeSync(fd);
+  }
+}
+
+/** Throws like {@link readSmallFile}. */
+export const readTextFile = (path: string): string => decodeText(readSmallFile(path));
