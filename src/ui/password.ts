@@ -18,7 +18,7 @@ export async function readPassword(prompt: string): Promise<string> {
   }
 }
 
-/** Asks on a terminal, or reads the first line of a pipe or a file. Throws `usage` for a password that nobody would type so. */
+/** Asks on a terminal, or reads the first line of a pipe or a file. Throws `usage` for characters that a login would not repeat. */
 export async function readNewPasswordOf(user: string): Promise<string> {
   const password = await (process.stdin.isTTY ? readPassword(`New password of ${user}: `) : readPiped());
   const fault = /^\s|\s$/.test(password)

@@ -6,6 +6,7 @@
  *   npm run bench -- --table member [--only NAME] [--size MB | --members FOLDER] [--baseline CHECKOUT] [--runs N] [--cold]
  *   npm run bench -- --table routine [--only NAME] [--size MB | --file BACKUP] [--baseline CHECKOUT] [--runs N] [--cold]
  *   npm run bench -- --table kubectl [--size MB | --file BACKUP] [--runs N] [--cold]
+ *   npm run bench -- --table scale [--only NAME] [--runs N]
  *   npm run bench -- --table disk [--runs N]
  *
  * `--members` takes a folder with `a.etcd`, `b.etcd`, `c.etcd`, `earlier.db`, `before.etcd` and `inside.etcd`; see `recovery-inputs.ts`.
@@ -30,6 +31,7 @@ import { kubernetesMembers, unappliedDirectory } from './recovery-inputs.ts';
 import { routineTable } from './routine-table.ts';
 import { backupOf, restored } from './server-start.ts';
 import { writeSmallEntries } from './small-entries.ts';
+import { scaleTable } from './scale-table.ts';
 
 const { values } = parseArgs({
   options: {
@@ -177,6 +179,17 @@ async function runRoutine(): Promise<void> {
   }
 }
 
+function runScale(): void {
+  const runs = Number(values.runs ?? 1);
+  const scratch = mkdtempSync(join(tmpdir(), 'etcdkit-bench-'));
+  try {
+    say(titleOf('generated inputs', runs));
+    for (const line of scaleTable({ root: projectRoot(), scratch, only: values.only, runs })) say(line);
+  } finally {
+    rmSync(scratch, { recursive: true, force: true });
+  }
+}
+
 function rejectOptions(...names: Array<keyof typeof values>): void {
   for (const name of names)
     if (values[name]) throw new TypeError(`the table ${values.table} does not take --${name}`);
@@ -191,6 +204,9 @@ if (values.table === 'member') {
 } else if (values.table === 'kubectl') {
   rejectOptions('shape', 'only', 'members', 'baseline');
   await runKubectl();
+} else if (values.table === 'scale') {
+  rejectOptions('shape', 'size', 'file', 'members', 'baseline', 'cold');
+  runScale();
 } else if (values.table === 'disk') {
   rejectOptions('shape', 'only', 'size', 'file', 'members', 'baseline', 'cold');
   say(diskTable(tmpdir(), Number(values.runs ?? 5)));

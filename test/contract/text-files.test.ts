@@ -44,9 +44,17 @@ const settingsIn = (path: string) =>
 /** The clean text, its reader, and the right value. */
 const KINDS: Record<string, [string, (path: string) => unknown, unknown]> = {
   'an EncryptionConfiguration': [KEYRING, hasKey, true],
-  "etcd's configuration": ['name: größe\ndata-dir: /d\n', (path) => settingsIn(path).values.get('name')?.text, 'größe'],
+  "etcd's configuration": [
+    'name: größe\ndata-dir: /d\n',
+    (path) => settingsIn(path).values.get('name')?.text,
+    'größe',
+  ],
   'a key of age': ['# created\nAGE-SECRET-KEY-1A\n', readIdentities, ['AGE-SECRET-KEY-1A']],
-  'a certificate': ['-----BEGIN\nAA\n', (path) => readClientFile(path).toString().split(/\s+/, 2), ['-----BEGIN', 'AA']],
+  'a certificate': [
+    '-----BEGIN\nAA\n',
+    (path) => readClientFile(path).toString().split(/\s+/, 2),
+    ['-----BEGIN', 'AA'],
+  ],
   facts: [FACTS, causeIn, 'nospace'],
 };
 
@@ -66,7 +74,10 @@ test('reads an EncryptionConfiguration as the API server does, and names a broke
   for (const text of [`${KEYRING}---\n`, `---\n${KEYRING}`, KEYRING.replace('identity: {}', '$&# last')])
     assert.ok(hasKey(fileWith(t, text)), text);
   assert.ok(readKeyring(fileWith(t, KEYRING.replace('key1', '2026'))).has('aescbc', '2026'));
-  assert.throws(() => hasKey(fileWith(t, KEYRING.replace('  providers', '\tproviders'))), /line 3 is not valid YAML/);
+  assert.throws(
+    () => hasKey(fileWith(t, KEYRING.replace('  providers', '\tproviders'))),
+    /line 3 is not valid YAML/,
+  );
 });
 
 test('finds facts between the lines of ssh and sudo', (t) => {
@@ -99,12 +110,14 @@ test('a password file sets the password that it shows, or is refused', (t) => {
   const edit = (input: string | Buffer) => {
     const output = join(scratch(t), 'edited.db');
     const args = [BIN, 'edit', fixture('snap/snap-3.6.db'), '-o', output, '--password', 'root'];
-    return { output, ...spawnSync(process.execPath, args, { input, encoding: 'utf8' }) };
+    return { ...spawnSync(process.execPath, args, { input, encoding: 'utf8' }), output };
   };
   for (const form of ['CR LF', 'a mark of UTF-8', 'UTF-16LE']) {
     const { output, status, stderr } = edit(FORMS[form]!('größe\n'));
     assert.equal(status, 0, stderr);
-    const [, row] = [...readDatabaseRows(output)].find(([name, value]) => name.startsWith('authUsers') && value.includes('root'))!;
+    const [, row] = [...readDatabaseRows(output)].find(
+      ([name, value]) => name.startsWith('authUsers') && value.includes('root'),
+    )!;
     assert.ok(bcrypt.compareSync('größe', /\$2.{58}/.exec(row)![0]), form);
   }
   for (const input of ['new \n', Buffer.from('größe\n', 'latin1')]) {
@@ -121,7 +134,7 @@ test('sizes take a unit, and versions a v and a patch', async (t) => {
   assert.match((await runCommand([...check, '8 apples'])).stderr, /is not a size/);
   const restore = ['restore', backup, '--data-dir', join(scratch(t), 'out'), '--json'];
   const { stdout } = await runCommand([...restore, '--target-version', 'v3.6.5']);
-  assert.equal(JSON.parse(stdout).targetVersion, '3.6');
+  assert.equal(JSON.parse(stdout).to, '3.6');
   const migrate = ['migrate', restore[3]!, '--dry-run', '--target-version', 'v3.6.5'];
   assert.equal((await runCommand(migrate)).exitCode, 0);
   assert.match((await runCommand([...migrate, '--compat', '3.6'])).stderr, /wrong target version format/);

@@ -4,6 +4,7 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { scratch } from '../support/scratch.ts';
+import { commandsIn } from '../support/pages.ts';
 import { ControlPlane, skipWithoutKubernetes as skip } from './control-plane.ts';
 import {
   compactPhysically,
@@ -201,10 +202,18 @@ describe('undoing a change', { skip }, () => {
     await run('kubectl create namespace edited\nkubectl create configmap settings -n edited');
     await run(`etcdkit backup nightly --endpoints ${etcd.endpoint}`);
     await install('edited');
-    await run(`kubectl patch cm settings -n edited -p '{"data": {"mode": "edited"}}'
-      kubectl delete namespace edited`);
+    await run(`kubectl patch cm settings -n edited -p '{"data": {"mode": "edited"}}'`);
+    const { revision } = (await endpointStatus(etcd)).header;
+    await run('kubectl delete namespace edited');
     await compactPhysically(etcd, (await endpointStatus(etcd)).header.revision);
-    const listed = await run('etcdkit k8s deleted nightly etcd -n edited');
+    const runHere = (command: string): Promise<string> =>
+      run(command.replace('/var/lib/etcd', 'etcd').replace('/var/backups/etcd', 'nightly'));
+    const served = commandsIn('compactedPoint')[0]!.replace('11:12', String(revision));
+    assert.match(
+      await runHere(served.replace('k9s', 'kubectl get cm settings -n edited -o yaml')),
+      /mode: edited/,
+    );
+    const listed = await runHere(commandsIn('deletedNamespace')[0]!.replace('shop', 'edited'));
     assert.match(listed, /^ *~?20\S+ .*\bedited +Namespace +edited\b/m);
     const extracts = listed.match(/^ {2}etcdkit .*/gm)!;
     assert.equal(extracts.length, 1);

@@ -19,6 +19,7 @@ export const SECTIONS = {
   weeklyDefrag: ['docs/guides/free-space.md', 'Defragment every week'],
   checkUpgrade: ['docs/guides/upgrade.md', 'Check'],
   kubectlOnBackup: ['docs/guides/inspect.md', 'Use kubectl on a backup'],
+  compactedPoint: ['docs/guides/inspect.md', 'Read a point that is compacted'],
   serveBackup: ['docs/guides/serve.md', 'Serve a backup'],
   serveDirectory: ['docs/guides/serve.md', 'Serve a data directory'],
   allMembersGone: ['docs/guides/runbooks/all-members-gone.md', 'With kubeadm, systemd or Docker'],

@@ -12,7 +12,10 @@ const WITH_MONTH_NAME = [
   `${DAY} ${MONTH} ${YEAR} ${CLOCK}${ZONE}`,
 ].map((form) => new RegExp(`^${form}$`));
 
-/** The abbreviations that have one meaning in the time zone database. CST, CDT, IST and PST have several. */
+/**
+ * The abbreviations that have one meaning in the time zone database; CST, CDT, IST and PST have several. They count only
+ * after a date and seconds, as programs print them. People also write CET in summer.
+ */
 const ZONES_BY_OFFSET = {
   '-10:00': ['hst'],
   '-09:00': ['akst'],
@@ -21,7 +24,7 @@ const ZONES_BY_OFFSET = {
   '-06:00': ['mdt'],
   '-05:00': ['est'],
   '-04:00': ['edt'],
-  '+00:00': ['gmt', 'wet'],
+  '+00:00': ['wet'],
   '+01:00': ['bst', 'cet', 'wat', 'west'],
   '+02:00': ['cat', 'cest', 'eet', 'sast'],
   '+03:00': ['eat', 'eest', 'idt', 'msk'],
@@ -52,7 +55,8 @@ export function toIsoOrder(given: string): string {
         `${(Number(hour) % 12) + (half === 'p' ? 12 : 0)}${rest}`,
     )
     .replace(/(?<=:[\d.]+ ?)[+-]\d\d$/, '$&:00')
-    .replace(/(?<=\d )[a-z]+$/, (name) => offsetOf(name) ?? name);
+    .replace(/ gmt$/, ' utc')
+    .replace(/(?<=^\d{4}-\S+ \d+:\d\d:[\d.]+ )[a-z]+$/, (name) => offsetOf(name) ?? name);
 }
 
 function withNumericMonth(text: string): string {

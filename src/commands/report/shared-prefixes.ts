@@ -1,4 +1,5 @@
 /** Finds the prefixes that many keys share. Unlike a key, a shared prefix rarely holds a token or an address. */
+import { NameMap } from '../../base/text/name-map.ts';
 
 /** Number of keys from which a prefix counts as shared. */
 export const SHARING_KEYS_MIN = 20;
@@ -9,9 +10,9 @@ const DEPTH_MAX = 16;
 /** Counts keys in bounded memory. A count can be too low, which only hides a prefix. */
 export class SharedPrefixes {
   readonly #depth: number;
-  readonly #shared = new Set<string>();
+  readonly #shared = new NameMap<string>();
   /** Key counts of the prefixes that are not shared yet. */
-  readonly #counts = new Map<string, number>();
+  readonly #counts = new NameMap<{ count: number }>();
 
   /** `depth` is the number of path segments in the longest prefix, or 0 for no limit. */
   constructor(depth: number) {
@@ -23,16 +24,16 @@ export class SharedPrefixes {
     let end = key.indexOf('/', 1);
     for (let level = 0; level < this.#depth && end > 0; level++, end = key.indexOf('/', end + 1)) {
       const prefix = key.slice(0, end + 1);
-      if (this.#shared.has(prefix)) continue;
-      const count = (this.#counts.get(prefix) ?? 0) + 1;
-      if (this.#counts.size === PREFIXES_MAX) this.#counts.clear();
-      if (count < SHARING_KEYS_MIN) this.#counts.set(prefix, count);
-      else if (this.#shared.size < PREFIXES_MAX) this.#shared.add(prefix);
+      if (this.#shared.get(prefix) !== undefined) continue;
+      if (this.#counts.weight >= PREFIXES_MAX) this.#counts.clear();
+      const keys = this.#counts.get(prefix) ?? this.#counts.add(prefix, () => ({ count: 0 }));
+      if (++keys.count >= SHARING_KEYS_MIN && this.#shared.weight < PREFIXES_MAX)
+        this.#shared.add(prefix, (stored) => stored);
     }
   }
 
   /** Returns the shared prefixes, each with its trailing slash. */
   list(): string[] {
-    return [...this.#shared];
+    return this.#shared.values();
   }
 }

@@ -17,6 +17,7 @@ import {
   type SpaceSums,
   measureKey,
 } from '../../inspect/space/rows.ts';
+import { NameMap } from '../../base/text/name-map.ts';
 import { SharedPrefixes } from './shared-prefixes.ts';
 
 /** Number of rows in a table of groups. */
@@ -63,8 +64,8 @@ export interface Usage {
 }
 
 interface PairSums {
-  kind: string;
-  namespace: string;
+  /** `KIND/NAMESPACE` */
+  name: string;
   sums: SpaceSums;
 }
 
@@ -81,9 +82,9 @@ export class UsageTally implements SpaceObserver {
   /** Rows named `KIND/NAMESPACE`. Neither part contains a slash. */
   readonly #pairs = bySize(PAIRS_SHOWN);
   /** Sums that are not yet in the three tables, by the name of their row in `#pairs`. */
-  readonly #pending = new Map<string, PairSums>();
+  readonly #pending = new NameMap<PairSums>();
   /** The pending sums by folder. Parsing every key would take longer than reading the file. */
-  readonly #folders = new Map<string, PairSums>();
+  readonly #folders = new NameMap<PairSums>();
   readonly #busiest: SpaceRow[] = [];
   readonly #bins: WriteBin[] = [];
   readonly #prefixes: SharedPrefixes;
@@ -154,21 +155,21 @@ export class UsageTally implements SpaceObserver {
     const folder = isInRegistry ? key.slice(0, key.lastIndexOf('/') + 1) : '';
     const known = this.#folders.get(folder);
     if (known) return known;
-    if (this.#pending.size + this.#folders.size >= PENDING_MAX) this.#flush();
+    if (this.#pending.weight + this.#folders.weight >= PENDING_MAX) this.#flush();
     const object = parseRegistryKey(key, this.#registryPrefix);
     if (object?.kind !== undefined) this.#isKubernetes = true;
     if (object?.kind === 'Namespace') this.#hasNamespaces = true;
-    const [kind, namespace] = [kindGroup(object), namespaceGroup(object)];
-    const name = `${kind}/${namespace}`;
-    const pair = this.#pending.get(name) ?? { kind, namespace, sums: emptySums() };
-    this.#pending.set(name, pair);
+    const name = `${kindGroup(object)}/${namespaceGroup(object)}`;
+    const pair =
+      this.#pending.get(name) ?? this.#pending.add(name, (stored) => ({ name: stored, sums: emptySums() }));
     // Without a namespace, the last segment can decide the group: `services/specs` is not a service.
-    if (folder === '' || object?.namespace !== undefined) this.#folders.set(folder, pair);
+    if (folder === '' || object?.namespace !== undefined) this.#folders.add(folder, () => pair);
     return pair;
   }
 
   #flush(): void {
-    for (const [name, { kind, namespace, sums }] of this.#pending) {
+    for (const { name, sums } of this.#pending.values()) {
+      const [kind = '', namespace = ''] = name.split('/');
       this.#kinds.add(kind, sums);
       this.#namespaces.add(namespace, sums);
       this.#pairs.add(name, sums);

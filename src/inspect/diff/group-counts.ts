@@ -1,4 +1,5 @@
 /** Counts changes by key group. */
+import { NameMap } from '../../base/text/name-map.ts';
 
 export const CHANGES = ['added', 'removed', 'changed'] as const;
 export type ChangeKind = (typeof CHANGES)[number];
@@ -23,7 +24,7 @@ export const noChanges = (): ChangeCounts => ({ added: 0, removed: 0, changed: 0
 export const countChanges = ({ added, removed, changed }: ChangeCounts): number => added + removed + changed;
 
 export class GroupCounts {
-  readonly #rows = new Map<string, GroupRow>();
+  readonly #rows = new NameMap<GroupRow>();
   readonly #others = { ...noChanges(), groupCount: 0 };
   /** Name of the last group counted under `others`. */
   #other: string | undefined;
@@ -38,15 +39,13 @@ export class GroupCounts {
   }
 
   #newRow(name: string): GroupRow | undefined {
-    if (this.#rows.size === GROUPS_MAX) return undefined;
-    const row = { name, ...noChanges() };
-    this.#rows.set(name, row);
-    return row;
+    if (this.#rows.weight >= GROUPS_MAX) return undefined;
+    return this.#rows.add(name, (stored) => ({ name: stored, ...noChanges() }));
   }
 
   /** Returns the `rowsMax` largest groups and the totals of the rest. */
   report(rowsMax: number): GroupReport {
-    const rows = [...this.#rows.values()].sort((a, b) => countChanges(b) - countChanges(a));
+    const rows = this.#rows.values().sort((a, b) => countChanges(b) - countChanges(a));
     const others = { ...this.#others };
     for (const row of rows.splice(rowsMax)) {
       others.groupCount++;

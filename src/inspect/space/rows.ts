@@ -3,6 +3,7 @@
  * stay exact.
  */
 import type { KeyEntry } from '../../store/mvcc/key-directory.ts';
+import { NameMap } from '../../base/text/name-map.ts';
 
 /** Usage totals. Byte counts include the key and the value of each database row. */
 export interface SpaceSums {
@@ -62,10 +63,10 @@ const NAMES_MAX = 100_000;
 const KEYS_MAX = 4096;
 
 export class LargestRows {
-  readonly #rows = new Map<string, SpaceRow>();
+  readonly #rows = new NameMap<SpaceRow>();
   readonly #others: OtherRows = { rowCount: 0, ...emptySums() };
   readonly #limit: number;
-  readonly #namesMax: number;
+  #namesMax: number;
   readonly #weigh: (sums: SpaceSums) => number;
 
   /** Keeps the `limit` largest rows as measured by `weigh`. Set `isOnce` if every name is added only once. */
@@ -87,23 +88,24 @@ export class LargestRows {
       addSums(row, sums);
       return;
     }
-    if (this.#rows.size >= this.#namesMax) {
+    if (this.#rows.weight >= this.#namesMax) {
       this.isCrowded = true;
       this.#prune();
     }
-    this.#rows.set(name, { name, ...sums });
+    this.#rows.add(name, (stored) => ({ name: stored, ...sums }));
   }
 
   /** Returns the largest rows in descending order, and the totals of the rest. */
   finish(): { rows: SpaceRow[]; others: OtherRows } {
     this.#prune();
-    return { rows: [...this.#rows.values()], others: this.#others };
+    return { rows: this.#rows.values(), others: this.#others };
   }
 
   #prune(): void {
-    const sorted = [...this.#rows.values()].sort((a, b) => this.#weigh(b) - this.#weigh(a));
+    const sorted = this.#rows.values().sort((a, b) => this.#weigh(b) - this.#weigh(a));
     this.#rows.clear();
-    for (const row of sorted.slice(0, this.#limit)) this.#rows.set(row.name, row);
+    for (const row of sorted.slice(0, this.#limit)) this.#rows.add(row.name, (name) => ({ ...row, name }));
+    this.#namesMax = Math.max(this.#namesMax, 2 * this.#rows.weight);
     for (const row of sorted.slice(this.#limit)) {
       addSums(this.#others, row);
       this.#others.rowCount++;

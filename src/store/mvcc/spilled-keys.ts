@@ -10,6 +10,8 @@ const ALIGNMENT = 8;
 const CHUNK_SIZE = 1 << 20;
 /** Distance between two marks, and the size of a read that starts at one. */
 const MARK_SPACING = 16 << 10;
+/** Number of bytes that a mark keeps of its key. */
+const MARK_KEY_BYTES = 512;
 
 const roomFor = (keySize: number): number => ENTRY_SIZE + Math.ceil(keySize / ALIGNMENT) * ALIGNMENT;
 
@@ -24,7 +26,7 @@ function bufferOf(size: number): Buffered {
   return { bytes, words: new Uint32Array(bytes.buffer), floats: new Float64Array(bytes.buffer) };
 }
 
-/** The key of an entry with its file offset. Marks stay in memory, so that a search reads little of a run. */
+/** The start of an entry's key, with its file offset. Marks stay in memory, so that a search reads little of a run. */
 interface Mark {
   key: Uint8Array;
   at: number;
@@ -54,7 +56,7 @@ export class SpilledKeys {
       if (room > chunk.bytes.length) chunk = bufferOf(room);
       const offset = this.#file.size + used;
       if (offset - (marks.at(-1)?.at ?? start) >= MARK_SPACING)
-        marks.push({ key: new Uint8Array(key), at: offset });
+        marks.push({ key: new Uint8Array(key.subarray(0, MARK_KEY_BYTES)), at: offset });
       chunk.words.set(words.subarray(at, at + ENTRY_WORDS), used >>> 2);
       chunk.bytes.set(key, used + ENTRY_SIZE);
       used += room;
@@ -68,8 +70,9 @@ export class SpilledKeys {
    * next entry of the same run is read.
    */
   runs(from?: Uint8Array): Array<Generator<PackedEntry, void>> {
+    const head = from?.subarray(0, MARK_KEY_BYTES);
     return this.#runs.map(({ start, end, marks }) => {
-      const mark = from && marks[partitionPoint(marks, ({ key }) => compareBytes(key, from) <= 0) - 1];
+      const mark = head && marks[partitionPoint(marks, ({ key }) => compareBytes(key, head) < 0) - 1];
       const part = { start: mark?.at ?? start, end, chunkSize: from ? MARK_SPACING : CHUNK_SIZE };
       return new RunReader(this.#file, part).entries(from);
     });

@@ -68,5 +68,5 @@ test('names a zone that has several meanings', () => {
     const text = `Mon Mar  2 09:01:40 ${zone} 2026`;
     assert.deepEqual([parseTime(text, NOW_MS), findUnclearZone(text)], [undefined, zone]);
   }
-  assert.equal(findUnclearZone('2026-02-31 09:00 CET'), undefined);
+  assert.equal(findUnclearZone('2026-02-31 09:00:00 CET'), undefined);
 });

@@ -11,7 +11,7 @@ const ID = '0123456789abcdef0123456789abcdef';
 function read(t: TestContext, lines: string, files: Record<string, string> = {}) {
   const unit = { [`${UNITS}/etcd-main.service`]: `[Service]\n${lines}\n`, 'etc/machine-id': `${ID}\n` };
   const { settings, unresolved } = readUnits(new Root(hostTree(t, { ...unit, ...files })))[0]!;
-  const [name, dataDir] = ['name', 'data-dir'].map((flag) => settings.values.get(flag)?.text);
+  const [name, dataDir] = (['name', 'data-dir'] as const).map((flag) => settings.values.get(flag)?.text);
   return { name, dataDir, errors: settings.errors, unresolved };
 }
 
@@ -20,7 +20,8 @@ const FLAGS = '--name=a --data-dir=/srv/etcd';
 
 for (const [form, lines] of Object.entries({
   'a blank line and a comment after a backslash': `ExecStart=/bin/etcd ${FLAGS} \\\n\n# on a crash\nRestart=always`,
-  'a comment inside a continued line': 'ExecStart=/bin/etcd --name=a \\\n# --name=b \\\n --data-dir=/srv/etcd',
+  'a comment inside a continued line':
+    'ExecStart=/bin/etcd --name=a \\\n# --name=b \\\n --data-dir=/srv/etcd',
   'a comment that ends with a backslash': `# old \\\nExecStart=/bin/etcd ${FLAGS}`,
   'an escaped backslash at the end of a line': `Environment=A=b\\\\\nExecStart=/bin/etcd ${FLAGS}`,
   'Windows line ends': 'ExecStart=/bin/etcd --name=a \\\r\n --data-dir=/srv/etcd\r\nRestart=always\r',
