@@ -4,7 +4,7 @@ import { spawnSync } from 'node:child_process';
 import { existsSync, truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
-import bcrypt from 'bcryptjs';
+import { compareSync } from 'bcryptjs';
 import { readKeyring } from '../../src/check/keyring-file.ts';
 import { readClientFile } from '../../src/format/tls/files.ts';
 import { replayFacts } from '../../src/host/doctor/examine.ts';
@@ -118,7 +118,7 @@ test('a password file sets the password that it shows, or is refused', (t) => {
     const [, row] = [...readDatabaseRows(output)].find(
       ([name, value]) => name.startsWith('authUsers') && value.includes('root'),
     )!;
-    assert.ok(bcrypt.compareSync('größe', /\$2.{58}/.exec(row)![0]), form);
+    assert.ok(compareSync('größe', /\$2.{58}/.exec(row)![0]), form);
   }
   for (const input of ['new \n', Buffer.from('größe\n', 'latin1')]) {
     const { output, status, stderr } = edit(input);
