@@ -57,6 +57,8 @@ export type AgeIdentity = string | { unwrapFileKey(): Uint8Array | null };
 export class Archive {
   /** Name of the archive in messages. */
   readonly file: string;
+  /** Path of the archive, if it is a file of its own. */
+  readonly path: string | undefined;
   readonly report: FindingSink;
   readonly limits: ArchiveLimits;
   readonly identities: readonly AgeIdentity[];
@@ -74,6 +76,7 @@ export class Archive {
 
   constructor(options: {
     file: string;
+    path?: string | undefined;
     report: FindingSink;
     sizeBytes: () => number;
     limits?: Partial<ArchiveLimits> | undefined;
@@ -84,6 +87,7 @@ export class Archive {
     isData?: ((name: string) => boolean) | undefined;
   }) {
     this.file = options.file;
+    this.path = options.path;
     this.report = options.report;
     this.identities = options.identities ?? [];
     this.onDirectory = options.onDirectory;
@@ -115,11 +119,11 @@ export class Archive {
     const { sizeBytesMax, ratioMax } = this.limits;
     const unpackedBytes = (this.#usage.unpackedBytes += count);
     if (unpackedBytes > sizeBytesMax) {
-      throw this.#bomb(`it unpacks to more than ${sizeBytesMax} bytes`);
+      throw this.bomb(`it unpacks to more than ${sizeBytesMax} bytes`);
     }
     const packedBytes = this.#usage.packedBytes!();
     if (exceedsRatio({ unpackedBytes, packedBytes }, ratioMax)) {
-      throw this.#bomb(
+      throw this.bomb(
         `${packedBytes} bytes unpack to more than ${unpackedBytes}, over ${ratioMax} times as much`,
       );
     }
@@ -128,12 +132,12 @@ export class Archive {
   /** Counts an entry. Throws `bundle.bomb` if the entry limit is exceeded. */
   countEntry(): void {
     if (++this.#usage.entryCount > this.limits.entriesMax) {
-      throw this.#bomb(`it has more than ${this.limits.entriesMax} entries`);
+      throw this.bomb(`it has more than ${this.limits.entriesMax} entries`);
     }
   }
 
   /** Returns the error for an exceeded limit. It is a `RefusedError`, because the archive may well be intact. */
-  #bomb(what: string): RefusedError {
+  bomb(what: string): RefusedError {
     return new RefusedError('bundle.bomb', `${this.file}: ${what}`, {
       where: this.at(this.#unpackedBytes),
       hint: 'this is unusual for an etcd backup; if you trust the file, unpack it with another tool',
@@ -154,7 +158,7 @@ export class Archive {
     let sizeBytes = 0;
     for await (const chunk of chunks) {
       sizeBytes += chunk.length;
-      if (sizeBytes > sizeBytesMax) throw this.#bomb(`it has more than ${sizeBytesMax} bytes`);
+      if (sizeBytes > sizeBytesMax) throw this.bomb(`it has more than ${sizeBytesMax} bytes`);
       yield chunk;
     }
   }

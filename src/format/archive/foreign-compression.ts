@@ -10,6 +10,8 @@ interface Program {
   starts: ReadonlyArray<ReadonlyArray<number | null>>;
   /** Command that decrypts the file, for encrypted formats. */
   decrypt?: ShellText;
+  /** Command that unpacks the file, if it is not `NAME -d`. */
+  unpack?: ShellText;
   /** Whether the format is a text encoding. */
   isEncoding?: boolean;
   /** Whether the command reads standard input instead of a file argument. */
@@ -22,6 +24,11 @@ const PROGRAMS: readonly Program[] = [
   { name: 'xz', starts: [[0xfd, 0x37, 0x7a, 0x58, 0x5a, 0x00]] },
   { name: 'bzip2', starts: [[0x42, 0x5a, 0x68]] },
   { name: 'lz4', starts: [[0x04, 0x22, 0x4d, 0x18]] },
+  { name: 'lzip', starts: [ascii('LZIP\x01')] },
+  { name: 'lzop', starts: [ascii('\x89LZO\0')] },
+  { name: 'compress', starts: [[0x1f, 0x9d]], unpack: sh`gzip -dk` },
+  { name: '7z', starts: [ascii('7z\xbc\xaf\x27\x1c')], unpack: sh`7z x` },
+  { name: 'rar', starts: [ascii('Rar!\x1a\x07')], unpack: sh`unrar x` },
   {
     name: 'gpg',
     // RFC 4880 session key packet: a tag, a length of one or two bytes, and a version.
@@ -53,7 +60,7 @@ export function foreignProgramOf(start: Uint8Array): string | undefined {
 
 /** Returns the error for an unsupported format. `path` is used in the hint and `file` in the message. */
 export function foreignCompression(path: string, file: string, program: string): UnsupportedError {
-  const { decrypt, isEncoding, isFilter } = PROGRAMS.find(({ name }) => name === program)!;
+  const { decrypt, unpack, isEncoding, isFilter } = PROGRAMS.find(({ name }) => name === program)!;
   const from = path === STDIN ? '' : sh`${isFilter ? sh` <` : ''} ${argument(path)}`;
   if (isEncoding) {
     return new UnsupportedError('bundle.compression', `${file} is encoded with ${program}`, {
@@ -61,9 +68,10 @@ export function foreignCompression(path: string, file: string, program: string):
       hint: step('decode it first', sh`${argument(program)} -d${from} > NEW`),
     });
   }
+  const command = unpack ?? sh`${argument(program)} -d${path === STDIN ? '' : sh`k`}`;
   const hint = decrypt
     ? step('decrypt it first', sh`${decrypt}${from} > NEW`)
-    : step('unpack it first', sh`${argument(program)} -d${path === STDIN ? '' : sh`k`}${from}`);
+    : step('unpack it first', sh`${command}${from}`);
   return new UnsupportedError(
     'bundle.compression',
     `${file} is ${decrypt ? 'encrypted' : 'compressed'} with ${program}`,

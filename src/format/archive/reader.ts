@@ -66,6 +66,8 @@ export async function* readParts(path: string, options: ReadPartsOptions): Async
   const source = path === STDIN || options.input ? undefined : new FileSource(path);
   const archive: Archive = new Archive({
     file: path === STDIN ? 'standard input' : path,
+    // An archive in another one is a temporary file, which no hint can name.
+    path: options.usage?.packedBytes ? undefined : source && path,
     sizeBytes: () => source?.size ?? input.position,
     report: options.report,
     limits: options.limits,
@@ -86,7 +88,7 @@ export async function* readParts(path: string, options: ReadPartsOptions): Async
       yield* source ? zipParts(source, archive, options) : heldZipParts(input, archive, options);
     else if (container === 'tar') yield* tarParts(input, archive);
     else if (container === 'foreign')
-      throw foreignCompression(source ? path : STDIN, archive.file, foreignProgramOf(start)!);
+      throw foreignCompression(archive.path ?? STDIN, archive.file, foreignProgramOf(start)!);
     else if (container) yield* wrappedParts(input, { archive, name: nameOfContent(name, start), depth: 0 });
     else {
       noteName(archive, name);

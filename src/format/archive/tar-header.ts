@@ -8,8 +8,8 @@ import type { Archive } from './archive.ts';
 import type { ChunkReader } from './chunk-reader.ts';
 
 export const TAR_BLOCK_SIZE = 512;
-/** Limit on the PAX records and long names of one entry. Real ones take a few hundred bytes. */
-const EXTENSION_SIZE_MAX = 1 << 20;
+/** Limit on the PAX records, long names and map of holes of one entry. Real ones take a few hundred bytes. */
+export const EXTENSION_SIZE_MAX = 4 << 20;
 
 const SIZE_AT = 124;
 const SIZE_LENGTH = 12;
@@ -24,10 +24,25 @@ const GLOBAL_EXTENSION = 'g';
 const HARD_LINK = '1';
 /** A GNU sparse file. Its map of holes starts in the header and continues in further blocks while a flag is set. */
 const SPARSE = 'S';
-const MORE_HOLES_AT = 482;
-const HOLES_MORE_AT = 504;
+const HEADER_MAP = { start: 386, flagAt: 482 };
+const BLOCK_MAP = { start: 0, flagAt: 504 };
+const SPARSE_SIZE_AT = 483;
+/** PAX records that decide which bytes belong to which file. */
+const FRAMING_KEYS = new Set(['path', 'size', 'linkpath']);
+/** Room for the length and the key of a PAX record. A key can hold the escaped name of an extended attribute. */
+const RECORD_HEAD_SIZE = 1024;
 /** GNU entries that hold no file: the listing of a directory in an incremental archive, and the label of a volume. */
 const METADATA = new Set(['D', 'V']);
+
+/** The layout of a file that is stored without its holes. A number that is missing or malformed is NaN. */
+export interface SparseHeader {
+  /** Size of the file with its holes. */
+  sizeBytes: number;
+  /** Offset and size of each stored region, in turn. Undefined if the map is at the start of the content. */
+  map: number[] | undefined;
+}
+
+type PaxRecord = [key: string, value: string];
 
 export interface TarEntry {
   /** The name as stored, not normalized. */
@@ -38,8 +53,8 @@ export interface TarEntry {
   linkName: string | undefined;
   /** Size of the content after the header. */
   sizeBytes: number;
-  /** Whether the stored content omits the file's holes. */
-  isSparse: boolean;
+  /** Set if the stored content omits the file's holes. */
+  sparse: SparseHeader | undefined;
 }
 
 /** Returns whether `bytes` starts with a tar header. The V7 format has no magic, so its checksum is used. */
@@ -85,6 +100,7 @@ export async function readTarEntry(input: ChunkReader, archive: Archive): Promis
   const blocks: Uint8Array[] = [];
   const extensions = new Set<string>();
   let extensionBytes = 0;
+  let records: PaxRecord[] = [];
   for (;;) {
     const block = (await takeBlocks(input, archive, TAR_BLOCK_SIZE)).slice();
     if (block.every((byte) => byte === 0)) {
@@ -97,27 +113,55 @@ export async function readTarEntry(input: ChunkReader, archive: Archive): Promis
     const type = String.fromCharCode(block[TYPE_AT]!);
     if (!EXTENSIONS.has(type) && type !== GLOBAL_EXTENSION) {
       blocks.push(block);
-      if (type === SPARSE) await passHoles(input, archive, block[MORE_HOLES_AT]!);
-      return decodeEntry(blocks, { sizeBytes, type, corrupt });
+      const sparse = type === SPARSE ? await readGnuMap(input, archive, block) : decodePaxMap(records);
+      return { ...(await decodeEntry(blocks, { sizeBytes, type, corrupt })), sparse };
     }
     extensionBytes += TAR_BLOCK_SIZE + sizeBytes;
-    if (extensionBytes > EXTENSION_SIZE_MAX) throw corrupt('an entry has too many records');
+    if (extensionBytes > EXTENSION_SIZE_MAX) throw tooManyRecords(archive);
     if (extensions.has(type)) throw corrupt('an entry has two sets of records');
     if (type !== GLOBAL_EXTENSION) extensions.add(type);
     const content = (await takeBlocks(input, archive, sizeBytes)).slice();
     if (type === 'x' || type === GLOBAL_EXTENSION) {
-      const problem = problemOfRecords(content.subarray(0, sizeBytes), type === GLOBAL_EXTENSION);
-      if (problem) throw corrupt(problem);
+      const decoded = decodeRecords(content.subarray(0, sizeBytes), corrupt);
+      checkRecords(decoded, type === GLOBAL_EXTENSION, corrupt);
+      if (type === 'x') records = decoded;
     }
     // Global records are ignored. Git stores a comment there; records that affect entries were rejected above.
     if (type !== GLOBAL_EXTENSION) blocks.push(block, content);
   }
 }
 
-/** Skips the continuation blocks of a sparse map, which the entry's size does not include. */
-async function passHoles(input: ChunkReader, archive: Archive, hasMore: number): Promise<void> {
-  for (let more = hasMore; more !== 0;)
-    more = (await takeBlocks(input, archive, TAR_BLOCK_SIZE))[HOLES_MORE_AT]!;
+/** Returns the error for an entry that exceeds {@link EXTENSION_SIZE_MAX}. */
+export function tooManyRecords(archive: Archive): Error {
+  return archive.bomb(`the records or the map of holes of an entry exceed ${EXTENSION_SIZE_MAX >> 20} MiB`);
+}
+
+/** Reads the map of an old GNU sparse file. The entry's size does not include its continuation blocks. */
+async function readGnuMap(input: ChunkReader, archive: Archive, header: Uint8Array): Promise<SparseHeader> {
+  const numberAt = (block: Uint8Array, at: number): number =>
+    decodeNumber(block.subarray(at, at + SIZE_LENGTH)) ?? Number.NaN;
+  const began = input.position;
+  const map: number[] = [];
+  let block = header;
+  for (let layout = HEADER_MAP; ; layout = BLOCK_MAP) {
+    for (let at = layout.start; at < layout.flagAt && block[at] !== 0; at += 2 * SIZE_LENGTH)
+      map.push(numberAt(block, at), numberAt(block, at + SIZE_LENGTH));
+    if (block[layout.flagAt] === 0) return { sizeBytes: numberAt(header, SPARSE_SIZE_AT), map };
+    if (input.position - began >= EXTENSION_SIZE_MAX) throw tooManyRecords(archive);
+    block = await takeBlocks(input, archive, TAR_BLOCK_SIZE);
+  }
+}
+
+/** Returns the layout that PAX records give a sparse file. Version 0.0 repeats two records, and 0.1 has one list. */
+function decodePaxMap(records: readonly PaxRecord[]): SparseHeader | undefined {
+  const sparse = records.filter(([key]) => key.startsWith('GNU.sparse.'));
+  if (sparse.length === 0) return undefined;
+  const values = new Map(sparse);
+  const sizeBytes = Number(values.get('GNU.sparse.realsize') ?? values.get('GNU.sparse.size'));
+  const version = `${values.get('GNU.sparse.major')}.${values.get('GNU.sparse.minor')}`;
+  if (version === '1.0') return { sizeBytes, map: undefined };
+  const lists = sparse.filter(([key]) => /\.(?:offset|numbytes|map)$/.test(key));
+  return { sizeBytes, map: lists.flatMap(([, value]) => value.split(',').map(Number)) };
 }
 
 /** Reads `size` bytes and the padding of their last block. */
@@ -134,27 +178,31 @@ async function takeBlocks(input: ChunkReader, archive: Archive, size: number): P
   );
 }
 
-/**
- * Returns the reason why PAX records are invalid, or undefined if they are valid. Each record must have the form
- * `LENGTH KEY=VALUE\n`. Gaps between records and repeated keys are not allowed.
- */
-function problemOfRecords(bytes: Uint8Array, isGlobal: boolean): string | undefined {
-  const keys = new Set<string>();
-  for (let at = 0; at < bytes.length;) {
-    const head = /^([1-9]\d{0,6}) ([^=\n\0]+)=/.exec(
-      Buffer.from(bytes.subarray(at, at + 300)).toString('latin1'),
-    );
+/** Decodes PAX records. Each must have the form `LENGTH KEY=VALUE\n`, with no gap before the next. */
+function decodeRecords(bytes: Uint8Array, corrupt: Corrupt): PaxRecord[] {
+  const text = Buffer.from(bytes).toString('latin1');
+  const records: PaxRecord[] = [];
+  for (let at = 0; at < text.length;) {
+    const head = /^([1-9]\d{0,6}) ([^=\n\0]+)=/.exec(text.slice(at, at + RECORD_HEAD_SIZE));
     const length = Number(head?.[1]);
-    if (!head || length < head[0].length + 1 || bytes[at + length - 1] !== 0x0a)
-      return 'a PAX record is malformed';
-    const key = head[2]!;
-    if (keys.has(key)) return `the PAX record ${JSON.stringify(key)} comes twice`;
-    keys.add(key);
-    if (isGlobal && (key === 'path' || key === 'size' || key === 'linkpath' || key.startsWith('GNU.sparse')))
-      return `a PAX record gives all entries one ${JSON.stringify(key)}`;
+    if (!head || length < head[0].length + 1 || text[at + length - 1] !== '\n')
+      throw corrupt('a PAX record is malformed');
+    records.push([head[2]!, text.slice(at + head[0].length, at + length - 1)]);
     at += length;
   }
-  return undefined;
+  return records;
+}
+
+/** Rejects records that give an entry two names or sizes, or give all entries the same. */
+function checkRecords(records: readonly PaxRecord[], isGlobal: boolean, corrupt: Corrupt): void {
+  const keys = new Set<string>();
+  for (const [key] of records) {
+    const isFraming = FRAMING_KEYS.has(key);
+    if (isFraming && keys.has(key)) throw corrupt(`the PAX record ${JSON.stringify(key)} comes twice`);
+    if (isGlobal && (isFraming || key.startsWith('GNU.sparse')))
+      throw corrupt(`a PAX record gives all entries one ${JSON.stringify(key)}`);
+    keys.add(key);
+  }
 }
 
 type Corrupt = (what: string, cause?: unknown) => Error;
@@ -164,7 +212,7 @@ const PAX_SIZE = /^\d{1,16}$/;
 async function decodeEntry(
   blocks: readonly Uint8Array[],
   { sizeBytes, type, corrupt }: { sizeBytes: number; type: string; corrupt: Corrupt },
-): Promise<TarEntry> {
+): Promise<Omit<TarEntry, 'sparse'>> {
   let headers: Header;
   try {
     headers = await decodeHeaders(Buffer.concat(blocks));
@@ -178,14 +226,14 @@ async function decodeEntry(
   if (size !== headers.size) throw corrupt('the size of an entry can be read in two ways');
   // The V7 format marks a directory only by a trailing slash.
   const isOldDirectory = headers.type === 'file' && headers.name.endsWith('/');
-  const typeName = isOldDirectory ? 'directory' : (headers.type ?? undefined);
+  const storedType = type === SPARSE ? 'file' : (headers.type ?? undefined);
+  const typeName = isOldDirectory ? 'directory' : storedType;
   return {
-    name: headers.name,
+    name: records['GNU.sparse.name'] ?? headers.name,
     type: METADATA.has(type) ? 'metadata' : typeName,
     linkName: headers.linkname ?? undefined,
     // A hard link has no content, but some writers store the size of the link's target in its header.
     sizeBytes: type === HARD_LINK ? 0 : size,
-    isSparse: type === SPARSE || Object.keys(records).some((key) => key.startsWith('GNU.sparse')),
   };
 }
 

@@ -7,6 +7,7 @@ import { PartContent } from './part-content.ts';
 import type { Part } from './part.ts';
 import { passTail } from './tail.ts';
 import { readTarEntry, TAR_BLOCK_SIZE, type TarEntry } from './tar-header.ts';
+import { expandHoles } from './tar-sparse.ts';
 
 /** Yields the files of a tar archive. Throws `bundle.tar` or `bundle.truncated` when it reaches damage. */
 export async function* tarParts(input: ChunkReader, archive: Archive): AsyncGenerator<Part> {
@@ -20,9 +21,13 @@ export async function* tarParts(input: ChunkReader, archive: Archive): AsyncGene
     // GNU tar stores a file that was named twice as a hard link to itself.
     const isSelfLink = entry.type === 'link' && normalName(entry.linkName ?? '') === name;
     const isIgnored = entry.type === 'metadata' || (isSelfLink && archive.has(name));
-    const refusal = isIgnored ? undefined : problemOf(entry);
-    const isPart = refusal === undefined && FILE_TYPES.has(entry.type ?? '');
-    const part = isPart ? await partWithin(content, { input, archive }) : undefined;
+    const file = entry.sparse ? await expandHoles(content, entry.sparse, archive) : { content, input };
+    const problem = file
+      ? problemOf(entry)
+      : 'its map of holes is not understood; unpack the archive with tar first';
+    const refusal = isIgnored ? undefined : problem;
+    const isPart = file && refusal === undefined && FILE_TYPES.has(entry.type ?? '');
+    const part = isPart ? await partWithin(file.content, { input: file.input, archive }) : undefined;
     if (refusal !== undefined) archive.leaveOut(entry.name, refusal, where, { isLink: holdsNoData(entry) });
     else if (entry.type === 'directory') archive.onDirectory?.(name);
     else if (part && archive.admit({ name: entry.name, partName: part.name }, where)) yield part;
@@ -40,7 +45,6 @@ const MEMBER_PART = /(?:^|\/)(?:member|snap|wal)$/;
 function problemOf(entry: TarEntry): string | undefined {
   const problem = problemOfName(entry.name);
   if (problem) return problem;
-  if (entry.isSparse) return 'it is stored with holes (--sparse); unpack the archive with tar first';
   if (entry.type === 'directory') return entry.sizeBytes > 0 ? 'it is a directory with content' : undefined;
   if (!FILE_TYPES.has(entry.type ?? '')) return `it is not a regular file (${entry.type ?? 'unknown type'})`;
   return normalName(entry.name) === '' ? 'it has no name' : undefined;

@@ -42,7 +42,9 @@ export async function* zipRemains(input: ChunkReader, archive: Archive): AsyncGe
     const header = start.length < HEADER.size ? undefined : HEADER.decode(start);
     if (!header || !isReadable(header))
       throw archive.truncated('without the directory that ends a zip archive', archive.sizeBytes());
-    const fullName = Buffer.from(await input.take(header.nameBytes)).toString();
+    const fullName = Buffer.from(await input.take(header.nameBytes))
+      .toString()
+      .replaceAll('\\', '/');
     await input.take(header.extraBytes);
     archive.countEntry();
     const name = normalName(fullName);

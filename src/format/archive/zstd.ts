@@ -4,6 +4,8 @@
  */
 import { Decompress } from 'fzstd';
 import xxhash from 'xxhash-wasm';
+import { argument, sh } from '../../base/text/shell.ts';
+import { step } from '../../base/text/step.ts';
 import { UnsupportedError } from '../../errors.ts';
 import type { Archive } from './archive.ts';
 import type { ChunkReader } from './chunk-reader.ts';
@@ -18,6 +20,12 @@ const BLOCK_SIZE_MAX = 128 << 10;
 const RLE_BLOCK = 1;
 /** The limit of the zstd program without `--long`. */
 const WINDOW_SIZE_MAX = 128 << 20;
+/**
+ * The longest reference that is left to fzstd. It reads only 25 bits of an offset after the leading one, so it misreads
+ * offsets from 96 MiB on. A reference is no longer than the window, or than the content so far.
+ */
+const REACH_MAX = 95 << 20;
+const FAR_REACH = `a window and a content above ${REACH_MAX >> 20} MiB`;
 
 /** Yields the content of all frames and reports trailing data. Throws `bundle.zstd` or `bundle.truncated`. */
 export async function* decompressZstd(input: ChunkReader, archive: Archive): AsyncGenerator<Uint8Array> {
@@ -49,9 +57,11 @@ async function* frameContent(
     archive.corrupt('bundle.zstd', what, { where: { offset: input.position }, cause });
   const hash = (await xxhash()).create64();
   const blocks: Uint8Array[] = [];
+  let contentBytes = 0;
   const decoder = new Decompress((block) => {
     hash.update(block);
     blocks.push(block);
+    contentBytes += block.length;
   });
   const decode = (bytes: Uint8Array, isLast = false): Uint8Array[] => {
     try {
@@ -62,7 +72,7 @@ async function* frameContent(
     return blocks.splice(0);
   };
 
-  const { header, hasChecksum } = await readFrameHeader(input, archive);
+  const { header, hasChecksum, windowSize } = await readFrameHeader(input, archive);
   decode(Buffer.concat([magic, header]));
   for (let isLast = false; !isLast;) {
     const blockHeader = await takeExactly(input, archive, BLOCK_HEADER_SIZE);
@@ -72,6 +82,7 @@ async function* frameContent(
     const content = await takeExactly(input, archive, ((word >>> 1) & 3) === RLE_BLOCK ? 1 : size);
     isLast = (word & 1) === 1;
     yield* decode(Buffer.concat([blockHeader, content]));
+    if (Math.min(windowSize, contentBytes) > REACH_MAX) throw unsupported(archive, FAR_REACH);
   }
   const checksum = await takeExactly(input, archive, hasChecksum ? WORD_SIZE : 0);
   yield* decode(checksum, true);
@@ -83,20 +94,31 @@ async function* frameContent(
 async function readFrameHeader(
   input: ChunkReader,
   archive: Archive,
-): Promise<{ header: Buffer; hasChecksum: boolean }> {
+): Promise<{ header: Buffer; hasChecksum: boolean; windowSize: number }> {
   const [descriptor = 0] = await input.peek(1);
   const isOneSegment = (descriptor & 0x20) !== 0;
   const dictionarySize = [0, 1, 2, 4][descriptor & 3]!;
   const lengthSize = [Number(isOneSegment), 2, 4, 8][descriptor >>> 6]!;
   const header = await takeExactly(input, archive, 1 + Number(!isOneSegment) + dictionarySize + lengthSize);
-  // The window of a single segment is its content, whose length is the last field.
+  // The length of the content is the last field. It is also the window of a single segment.
+  const contentBytes = header
+    .subarray(header.length - lengthSize)
+    .reduceRight((sum, byte) => sum * 256 + byte, 0);
   const windowSize = isOneSegment
-    ? header.subarray(-lengthSize).reduceRight((sum, byte) => sum * 256 + byte, 0)
+    ? contentBytes
     : 2 ** (10 + (header[1]! >>> 3)) * (1 + (header[1]! & 7) / 8);
-  if (dictionarySize > 0 || windowSize > WINDOW_SIZE_MAX) {
-    const message = `${archive.file} is compressed with zstd, with a dictionary or a window above 128 MiB`;
-    const where = { file: archive.file };
-    throw new UnsupportedError('bundle.compression', message, { where, hint: 'unpack it with zstd first' });
-  }
-  return { header, hasChecksum: (descriptor & 4) !== 0 };
+  if (dictionarySize > 0) throw unsupported(archive, 'a dictionary', sh`-D DICTIONARY`);
+  if (windowSize > WINDOW_SIZE_MAX) throw unsupported(archive, `a window above ${WINDOW_SIZE_MAX >> 20} MiB`);
+  if (Math.min(windowSize, contentBytes) > REACH_MAX) throw unsupported(archive, FAR_REACH);
+  return { header, hasChecksum: (descriptor & 4) !== 0, windowSize };
+}
+
+/** Returns the error for a frame that only the zstd program reads, with `flags`. */
+function unsupported({ file, path }: Archive, feature: string, flags = sh`--long=31`): UnsupportedError {
+  const hint =
+    path === undefined
+      ? step('pass the compressed data through zstd first', sh`zstd -dc ${flags}`)
+      : step('unpack it first', sh`zstd -dc ${flags} ${argument(path)} > NEW`);
+  const message = `${file} is compressed with zstd, with ${feature}`;
+  return new UnsupportedError('bundle.compression', message, { where: { file }, hint });
 }

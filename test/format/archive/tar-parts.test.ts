@@ -3,7 +3,8 @@ import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { gzipSync } from 'node:zlib';
+import { gunzipSync, gzipSync } from 'node:zlib';
+import { readFixture } from '../../support/fixtures.ts';
 import { partsOf, TAR_END, tarEntry } from '../../support/archives.ts';
 import { scratch } from '../../support/scratch.ts';
 
@@ -25,6 +26,12 @@ const records = (...pairs: ReadonlyArray<readonly [string, string]>): Buffer =>
       .join(''),
   );
 const pax = (content: Buffer, type = 'x'): Buffer => tarEntry({ name: 'PaxHeader', type, content });
+/** A sparse entry in the form PAX 0.1 that stores one byte. */
+const sparse = (map: string, sizeBytes: number): Buffer =>
+  Buffer.concat([
+    pax(records(['GNU.sparse.size', String(sizeBytes)], ['GNU.sparse.map', map])),
+    tarEntry({ name: 'p', content: X }),
+  ]);
 const base256 = (first: number, last: number): Buffer => {
   const field = Buffer.alloc(12, first === 0xff ? 0xff : 0);
   field[0] = first;
@@ -54,6 +61,10 @@ const REFUSED: ReadonlyArray<[entries: Buffer, message: RegExp]> = [
   [tarEntry({ name: 'unknown', type: 'Z', content: X }), /unknown type/],
   [tarEntry({ name: 'holes', type: 'S', content: X }), /holes/],
   [Buffer.concat([pax(records(['GNU.sparse.major', '1'])), tarEntry({ name: 'p', content: X })]), /holes/],
+  [sparse('0,1,0,0', 9), /holes/],
+  [sparse('9,1', 9), /holes/],
+  [sparse('0,2', 9), /holes/],
+  [sparse('x,1', 9), /holes/],
   [tarEntry({ name: './GOOD', content: X }), /of that name already/],
   [tarEntry({ name: 'good/below', content: X }), /parent directories is a file/],
   [Buffer.concat([pax(records(['path', '../out'])), tarEntry({ name: 'p', content: X })]), /leads out/],
@@ -119,7 +130,7 @@ const ENDING: ReadonlyArray<[entries: Buffer, code: string, message: RegExp]> = 
     'bundle.tar',
     /gives all entries/,
   ],
-  [tarEntry({ name: 'x', type: 'x', size: '00100000000\0' }), 'bundle.tar', /too many records/],
+  [tarEntry({ name: 'x', type: 'x', size: '00100000000\0' }), 'bundle.bomb', /exceed 4 MiB/],
   [pax(records(['path', 'a'])), 'bundle.tar', /header|records/],
 ];
 
@@ -208,4 +219,36 @@ test('enforces the limits on size, ratio and entry count', async (t) => {
   );
   assert.equal((await partsOf(path, { limits: { sizeBytesMax: 5_000_000 } })).error, undefined);
   assert.equal((await partsOf(path, { limits: { sizeBytesMax: 4_999_999 } })).error?.code, 'bundle.bomb');
+});
+
+for (const form of ['gnu', 'pax-0.0', 'pax-0.1', 'pax-1.0', 'bsdtar']) {
+  test(`expands the holes of the form ${form}`, async (t) => {
+    // The map needs several blocks in each form. The file begins and ends with a hole.
+    const holes = Buffer.alloc(1 << 20);
+    for (let index = 1; index <= 60; index++) holes.write(`region ${index}`, index << 14);
+    const path = join(scratch(t), 'sparse.tar');
+    const archive = gunzipSync(readFixture(`wrappers/sparse-${form}.tar.gz`));
+    writeFileSync(path, archive);
+    const parts = { 'd/holes': holes, 'd/empty': Buffer.alloc(1 << 16), 'd/last': Buffer.from('last') };
+    assert.deepEqual(await partsOf(path), { parts, findings: [], error: undefined });
+    writeFileSync(path, archive.subarray(0, 20_000));
+    assert.equal((await partsOf(path)).error?.code, 'bundle.truncated');
+  });
+}
+
+test('counts holes against the limits', async (t) => {
+  const path = join(scratch(t), 'holes.tar');
+  writeFileSync(path, Buffer.concat([sparse('0,1', 2 ** 50), TAR_END]));
+  assert.equal((await partsOf(path, { limits: { sizeBytesMax: 5_000_000 } })).error?.code, 'bundle.bomb');
+});
+
+test('reads an entry with the extended attributes of macOS', async (t) => {
+  const path = join(scratch(t), 'mac.tar');
+  const attribute = [`SCHILY.xattr.${'n'.repeat(400)}`, '\u0001\0\n=x'] as const;
+  writeFileSync(path, Buffer.concat([pax(records(attribute, attribute)), GOOD, TAR_END]));
+  assert.deepEqual(await partsOf(path), {
+    parts: { good: Buffer.from('good') },
+    findings: [],
+    error: undefined,
+  });
 });

@@ -102,6 +102,29 @@ test('leaves zstd with a huge window unchecked', async () => {
   assert.equal((await read(Buffer.from(ZSTD).fill(0xa8, 5, 6))).error?.code, 'bundle.compression');
 });
 
+test('leaves zstd unchecked if a reference can be too long for the decoder', async () => {
+  // The frame has a window of 128 MiB, as after `zstd --long`, and states a content of 112 MiB.
+  const { error } = await read(Buffer.from('28b52ffd848800000007', 'hex'));
+  assert.equal(error?.code, 'bundle.compression');
+  assert.match(error.hint!, /zstd -dc --long=31/);
+});
+
+test('stops at that length in a zstd frame that states no size', async () => {
+  // The window has 96 MiB, and each block repeats one byte 128 Ki times.
+  const frame = (blockCount: number): Buffer =>
+    Buffer.from(`28b52ffd0084${'02001000'.repeat(blockCount)}010000`, 'hex');
+  assert.equal((await read(frame(2))).parts['stdin']?.length, 256 << 10);
+  assert.equal((await read(frame(761))).error?.code, 'bundle.compression');
+});
+
+test('names the program for a format that it cannot read', async () => {
+  const starts = { '7z': '377abcaf271c', rar: '526172211a07', lzip: '4c5a495001', compress: '1f9d90' };
+  for (const [program, start] of Object.entries(starts)) {
+    const { error } = await read(Buffer.from(start.padEnd(2000, '1'), 'hex'));
+    assert.equal(error?.message, `stream is compressed with ${program}`);
+  }
+});
+
 test('finds a tar archive below nested wrappers', async () => {
   const file = await encrypted(deflateSync(gzipSync(tarOf({ '/backup/a': BACKUP }))));
   assert.deepEqual((await read(file)).parts, { 'backup/a': BACKUP });

@@ -18,7 +18,7 @@ type ZipEntry = Parameters<typeof zipOfEntries>[0][number];
 const REFUSED: ReadonlyArray<[entry: ZipEntry, message: RegExp]> = [
   [{ name: '../out', content }, /leads out/],
   [{ name: '/../etc/passwd', content }, /leads out/],
-  [{ name: 'a\\..\\b', content }, /backslash/],
+  [{ name: 'a\\..\\b', content }, /leads out/],
   [{ name: 'link', content, attributes: 0o120777 * 2 ** 16 }, /link or device/],
   [{ name: 'device', content, attributes: 0o060777 * 2 ** 16 }, /link or device/],
   [{ name: 'GOOD', content }, /of that name already/],
@@ -111,4 +111,14 @@ test('reads every format from standard input', () => {
     const { stdout, stderr } = spawnSync(process.execPath, ['--input-type=module', '-e', READER], { input });
     assert.deepEqual([stdout.toString(), stderr.toString()], [output, '']);
   }
+});
+
+test('reads the backslashes of Windows PowerShell as separators', async (t) => {
+  const path = join(scratch(t), 'windows.zip');
+  writeFileSync(path, zipOfEntries([{ name: 'member\\snap\\db', content }]));
+  assert.deepEqual(await partsOf(path), {
+    parts: { 'member/snap/db': content },
+    findings: [],
+    error: undefined,
+  });
 });
