@@ -8,7 +8,9 @@ import { join } from 'node:path';
 import { json } from 'node:stream/consumers';
 import { test, type TestContext } from 'node:test';
 import { parse } from 'yaml';
+import { Pacer } from '../../../src/base/work/pacer.ts';
 import { k8sServe, type K8sServeOptions, type K8sServer } from '../../../src/index.ts';
+import { KubeObjects } from '../../../src/inspect/kube/objects.ts';
 import { kubernetesDatabase, writeKubeBackup } from '../../support/kubernetes.ts';
 import { scratch } from '../../support/scratch.ts';
 import { until } from '../../support/wait.ts';
@@ -66,6 +68,20 @@ test('gives nothing to a request without the token, or from a web page', async (
       assert.deepEqual([code, warning, body.message], [401, '', 'Unauthorized']);
     }
   }
+});
+
+test('stops a list when its client has gone', async (t) => {
+  const writes = Array.from({ length: 2000 }, (_, at) => [`configmaps/a/c${at}`, ['ConfigMap']] as const);
+  const { server, send } = await startApi(t, writeKubeBackup(join(scratch(t), 'b.db'), writes));
+  const client = new AbortController();
+  t.mock.method(Pacer.prototype, 'isDue', () => true);
+  const decode = t.mock.method(KubeObjects.prototype, 'decode', () => {
+    client.abort();
+    return { encoding: 'json', object: {} };
+  });
+  await assert.rejects(send('/api/v1/configmaps?labelSelector=a', { signal: client.signal }));
+  await server.stop();
+  assert.ok(decode.mock.callCount() < writes.length / 2, `${decode.mock.callCount()} objects were decoded`);
 });
 
 test('keeps a watch open and silent, and stops with it, without the kubeconfig', async (t) => {

@@ -40,7 +40,9 @@ export async function listenForApi(
   const pair = await makeSelfSigned({ urls: [`https://${LOOPBACK}:443`], validityYears: 1 });
   const pending = new Set<Promise<void>>();
   const server = createServer(pair, (request, response) => {
-    const sending = answer(api, request, token)
+    const departure = new AbortController();
+    response.once('close', () => departure.abort());
+    const sending = answer(api, request, { token, signal: departure.signal })
       .then((answered) => send(answered, response))
       // The client has left, or the input has changed in the middle of a list.
       .catch(() => void response.destroy())
@@ -91,7 +93,11 @@ function isAuthorized({ headers }: IncomingMessage, token: string): boolean {
   return timingSafeEqual(hash(headers.authorization ?? ''), hash(`Bearer ${token}`));
 }
 
-async function answer(api: KubeApi, request: IncomingMessage, token: string): Promise<ApiResponse> {
+async function answer(
+  api: KubeApi,
+  request: IncomingMessage,
+  { token, signal }: { token: string; signal: AbortSignal },
+): Promise<ApiResponse> {
   if (!isAuthorized(request, token)) return failureResponse('Unauthorized', 'Unauthorized');
   try {
     return await api.answer({
@@ -99,6 +105,7 @@ async function answer(api: KubeApi, request: IncomingMessage, token: string): Pr
       url: new URL(request.url!, `https://${LOOPBACK}`),
       accept: request.headers.accept ?? '',
       isImpersonating: Object.keys(request.headers).some((name) => name.startsWith('impersonate-')),
+      signal,
       readBody: () => readBody(request),
     });
   } catch (error) {

@@ -19,6 +19,8 @@ export interface ReadRequest {
   namespace: string | undefined;
   query: URLSearchParams;
   wantsTable: boolean;
+  /** Aborted when the client has gone. */
+  signal: AbortSignal;
 }
 
 /** Number of objects that the warnings of one response name. */
@@ -51,7 +53,8 @@ export function readOne(objects: KubeObjects, request: ReadRequest, name: string
 
 /**
  * Returns a page of a list. Warnings are headers, so a first pass selects the objects and finds the unreadable ones. The
- * second pass sends them, and decodes those again that the first could not keep. Throws `usage` for an invalid selector.
+ * second pass sends them, and decodes those again that the first could not keep.
+ * Throws `usage` for an invalid selector, and the reason of the signal.
  */
 export async function readList(objects: KubeObjects, request: ReadRequest): Promise<ApiResponse> {
   const { resource, query } = request;
@@ -72,6 +75,7 @@ export async function readList(objects: KubeObjects, request: ReadRequest): Prom
       break;
     }
     await objects.pacer.yieldIfDue();
+    request.signal.throwIfAborted();
     const value = objects.decode(stored);
     if (value.object && !(matchesLabels(value.object) && matchesFields(value.object))) continue;
     if (value.object) {

@@ -16,6 +16,8 @@ export interface ApiRequest {
   accept: string;
   /** Whether the client asks to act as another user or group, as `kubectl --as` does. */
   isImpersonating: boolean;
+  /** Aborted when the client has gone. */
+  signal: AbortSignal;
   readBody: () => Promise<Uint8Array>;
 }
 
@@ -87,7 +89,7 @@ export class KubeApi {
     return document ? jsonResponse(document) : await this.#read(pathname, request);
   }
 
-  async #read(pathname: string, { url, accept }: ApiRequest): Promise<ApiResponse> {
+  async #read(pathname: string, { url, accept, signal }: ApiRequest): Promise<ApiResponse> {
     const parts = OBJECT_PATH.exec(pathname)?.map(
       (part: string | undefined) => part && decodeURIComponent(part),
     );
@@ -102,7 +104,7 @@ export class KubeApi {
       );
     const query = url.searchParams;
     if (['true', '1'].includes(query.get('watch') ?? '')) return startWatch(query);
-    const read = { resource, namespace, query, wantsTable: accept.includes('as=Table') };
+    const read = { resource, namespace, query, signal, wantsTable: accept.includes('as=Table') };
     return name === undefined ? await readList(this.#objects, read) : readOne(this.#objects, read, name);
   }
 }
