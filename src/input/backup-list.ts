@@ -3,6 +3,7 @@
  * an empty or overwritten backup must be reported as damaged.
  */
 import { basename, dirname, join } from 'node:path';
+import { partitionPoint } from '../base/bytes/order.ts';
 import { listNames } from '../base/fs/directory.ts';
 import { plural } from '../base/text/humanize.ts';
 import { ToolError } from '../errors.ts';
@@ -14,7 +15,7 @@ import { FAILED_SUFFIX } from './backup-name.ts';
 import { doubtAboutNewest } from './backup-series.ts';
 import type { Context } from '../context.ts';
 import { childPath, type FolderEntry } from './folder-entry.ts';
-import { type Folder, readFolder } from './folder.ts';
+import { describeFolder, describeSameFolder, type Folder, identifyFolder, listFolder } from './folder.ts';
 import {
   type BackupLayout,
   backupOfCompanion,
@@ -69,7 +70,7 @@ export interface BackupList {
   doubt?: string | undefined;
 }
 
-/** Enough for gardener's `v1/Backup-TIME`. It also ends a loop of links. */
+/** Enough for gardener's `v1/Backup-TIME`. */
 const DEPTH_MAX = 3;
 /** Allowed difference between the clocks of this host and of the host that wrote a backup. */
 export const CLOCK_SKEW_MS = 5 * 60_000;
@@ -97,11 +98,12 @@ export async function listInputs(
     if (reason !== undefined) skipped.push({ path, reason, isKnown: true });
   }
   if (skipped.length === operands.length) skipped.length = 0;
-  const paths = operands.filter((path) => skipped.every((entry) => entry.path !== path));
+  const skippedPaths = new Set(skipped.map(({ path }) => path));
+  const paths = operands.filter((path) => !skippedPaths.has(path));
 
   const lists: BackupList[] = [];
   for (const path of paths) lists.push(await listBackups(path, options, context));
-  lists[0]?.skipped.push(...skipped);
+  for (const entry of skipped) lists[0]?.skipped.push(entry);
   return lists;
 }
 
@@ -145,7 +147,7 @@ export async function listFolderBackups(
 ): Promise<BackupList> {
   const isExcluded = await loadMatcher(options.exclude);
   const list: BackupList = { path: folder.path, isFolder: true, backups: [], skipped: [] };
-  await addFolder(list, folder, [], { isExcluded, options, context });
+  await addFolder(list, folder, [], { isExcluded, options, context, listings: new Map(), added: new Map() });
   const newest = byTime(list.backups).ordered.at(-1);
   list.doubt = newest && (doubtAboutNewest(newest.path, list.backups) ?? doubtAboutName(newest, list));
   return withNewest(list, options.newest ?? Infinity);
@@ -187,11 +189,16 @@ interface Walk {
   isExcluded: (path: string) => boolean;
   options: ListOptions;
   context: Context;
+  /** The entries of each subfolder, by {@link identifyFolder}. */
+  listings: Map<string, Promise<FolderEntry[]>>;
+  /** The path of each folder whose backups are in the list, by {@link identifyFolder}. */
+  added: Map<string, string>;
 }
 
 /** `parents` are the names of the folders between the operand and the entries. */
 async function addFolder(list: BackupList, folder: Folder, parents: string[], walk: Walk): Promise<void> {
   const { layout } = folder;
+  walk.added.set(identifyFolder(folder.path), folder.path);
   const countBefore = list.backups.length;
   const directories: FolderEntry[] = [];
   const deltaCount = folder.entries.filter(({ name }) => isDelta(name)).length;
@@ -217,17 +224,20 @@ async function addFolder(list: BackupList, folder: Folder, parents: string[], wa
       modifiedMs: newestModifiedMs(folder.entries),
     });
 
-  list.backups.push(...backupsLostBesideCompanions(folder, walk));
+  for (const lost of backupsLostBesideCompanions(folder, walk)) list.backups.push(lost);
 
-  while (directories.length > 0) {
-    const batch = directories.splice(0, LISTINGS_AT_ONCE);
+  const queue = withLinksLast(folder, directories);
+  while (queue.length > 0) {
+    const batch = queue.splice(0, LISTINGS_AT_ONCE);
     const paths = batch.map(({ name }) => childPath(folder.path, name));
     const inner = await Promise.all(
-      paths.map(async (path) => (parents.length < DEPTH_MAX ? readSubfolder(path, walk.context) : undefined)),
+      paths.map(async (path) => (parents.length < DEPTH_MAX ? readSubfolder(path, walk) : undefined)),
     );
     for (const [i, { name, modifiedMs }] of batch.entries()) {
       const [path, subfolder] = [paths[i]!, inner[i]];
-      if (subfolder?.layout) await addFolder(list, subfolder, [...parents, name], walk);
+      const first = walk.added.get(identifyFolder(path));
+      if (first !== undefined) list.skipped.push({ path, reason: describeSameFolder(first), isKnown: true });
+      else if (subfolder?.layout) await addFolder(list, subfolder, [...parents, name], walk);
       // The folder of a backup is never skipped, even if it is unreadable or holds only a member.
       else if (layoutOfFolder(name, []))
         list.backups.push(...backupsOfMember({ path, modifiedMs }, subfolder, walk.options));
@@ -236,14 +246,23 @@ async function addFolder(list: BackupList, folder: Folder, parents: string[], wa
   }
 }
 
+/** A folder is listed under its own name, and not under that of a link such as `latest`. */
+function withLinksLast({ path }: Folder, directories: readonly FolderEntry[]): FolderEntry[] {
+  const parent = identifyFolder(path);
+  const isLink = ({ name }: FolderEntry): boolean =>
+    identifyFolder(childPath(path, name)) !== childPath(parent, name);
+  return [...directories.filter((entry) => !isLink(entry)), ...directories.filter(isLink)];
+}
+
 /** Returns the backups that are absent although their companions exist, as after a job that has failed halfway. */
 function backupsLostBesideCompanions({ path, entries }: Folder, { isExcluded }: Walk): ListedBackup[] {
+  const isAbandoned = (file: FolderEntry): boolean =>
+    isNamedAsTemporary(file.name) && Date.now() - (file.modifiedMs ?? Infinity) > WRITING_MS_MAX;
+  const present = entries.flatMap((file) => (isAbandoned(file) ? [] : file.name)).sort();
   return entries.flatMap(({ name, modifiedMs }) => {
     const expected = isExcluded(name) ? undefined : backupOfCompanion(name);
     if (expected === undefined || isExcluded(expected)) return [];
-    const isAbandoned = (file: FolderEntry): boolean =>
-      isNamedAsTemporary(file.name) && Date.now() - (file.modifiedMs ?? Infinity) > WRITING_MS_MAX;
-    const isLost = entries.every((file) => !file.name.startsWith(expected) || isAbandoned(file));
+    const isLost = !present[partitionPoint(present, (other) => other < expected)]?.startsWith(expected);
     return isLost ? { path: childPath(path, expected), modifiedMs } : [];
   });
 }
@@ -286,9 +305,12 @@ async function datedFilesIn(folder: Folder | undefined, { exclude }: ListOptions
 }
 
 /** Returns undefined for an unreadable directory, such as `lost+found`, unless it may hold the newest files of gardener. */
-async function readSubfolder(path: string, context: Context): Promise<Folder | undefined> {
+async function readSubfolder(path: string, { listings, added, context }: Walk): Promise<Folder | undefined> {
   try {
-    return await readFolder(path, context);
+    const identity = identifyFolder(path);
+    if (added.has(identity)) return undefined;
+    if (!listings.has(identity)) listings.set(identity, listFolder(path, context));
+    return await describeFolder(path, await listings.get(identity)!, context);
   } catch (error) {
     if (isS3Url(path) || isGardenerFolder(basename(path)) || !(error instanceof ToolError)) throw error;
     return undefined;

@@ -1,5 +1,6 @@
 /** Draws conclusions from the names of backups. A series is the backups of one cluster id from one source. */
 import { basename } from 'node:path';
+import { groupBy } from '../base/groups.ts';
 import { formatId } from '../format/ids.ts';
 import { type BackupName, isUsable, parseBackupName } from './backup-name.ts';
 
@@ -26,13 +27,7 @@ export function parseBackupPaths(paths: readonly string[]): NamedBackup[] {
 
 /** Returns the series in the order of their first backups. Each keeps the order of `backups`. */
 export function groupBySeries<T extends SeriesId>(backups: readonly T[]): T[][] {
-  const groups = new Map<string, T[]>();
-  for (const backup of backups) {
-    const key = describeSeries(backup);
-    if (groups.has(key)) groups.get(key)!.push(backup);
-    else groups.set(key, [backup]);
-  }
-  return [...groups.values()];
+  return [...groupBy(backups, describeSeries).values()];
 }
 
 export function describeSeries({ clusterId, source }: SeriesId): string {

@@ -1,7 +1,7 @@
 /** Reads one folder, local or in S3, and decides whether it holds the files of a member or backups. */
 import { statSync } from 'node:fs';
 import { basename, join, resolve } from 'node:path';
-import { listNames, pathExists } from '../base/fs/directory.ts';
+import { listNames, pathExists, resolveLinks } from '../base/fs/directory.ts';
 import { MemorySource, openFile, type Source } from '../base/fs/source.ts';
 import { Pacer } from '../base/work/pacer.ts';
 import { DATABASE_NAME, MEMBER_DIRECTORY, SNAP_DIRECTORY, WAL_DIRECTORY } from '../format/datadir.ts';
@@ -52,9 +52,23 @@ export function readLocalEntry(path: string): FolderEntry {
   }
 }
 
+/** Returns the name that all paths of one folder share. */
+export const identifyFolder = (path: string): string => (isS3Url(path) ? path : resolveLinks(path));
+
+/** Returns the reason for skipping a further path of the folder at `first`. */
+export const describeSameFolder = (first: string): string => `the same folder as ${first}`;
+
 /** Throws like {@link listFolder}. */
 export async function readFolder(path: string, context: Context): Promise<Folder> {
-  const entries = await listFolder(path, context);
+  return await describeFolder(path, await listFolder(path, context), context);
+}
+
+/** Like {@link readFolder}, for entries that are already listed. */
+export async function describeFolder(
+  path: string,
+  entries: FolderEntry[],
+  context: Context,
+): Promise<Folder> {
   const names = entries.map(({ name }) => name);
   const name = basename(resolve(path));
   const isKubespray = mayBeKubespray(names) && (await holdsV2Backup(path, context));

@@ -3,7 +3,7 @@
  * its layout. A folder with neither backups nor subfolders is a series too, so that a cluster that has lost its backups
  * is reported.
  */
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { resolveLinks } from '../base/fs/directory.ts';
 import type { Context } from '../context.ts';
 import { ToolError } from '../errors.ts';
@@ -20,7 +20,7 @@ import {
   type SkippedFile,
 } from './backup-list.ts';
 import { childPath, type FolderEntry } from './folder-entry.ts';
-import { type Folder, listFolder, readFolder } from './folder.ts';
+import { describeSameFolder, type Folder, listFolder, readFolder } from './folder.ts';
 import {
   isBesideLayout,
   isGardenerFolder,
@@ -49,6 +49,10 @@ interface Walk {
   options: WalkOptions;
   context: Context;
   isExcluded(path: string): boolean;
+  /** The path under which each local folder was searched, by its resolved path. */
+  searched: Map<string, string>;
+  /** The links that wait for the end of the walk, so that a folder is searched under its own name. */
+  links: Set<Visit>;
 }
 
 interface Visit {
@@ -66,14 +70,16 @@ interface Visited {
 
 const MEMBER_PARTS = [MEMBER_DIRECTORY, SNAP_DIRECTORY, WAL_DIRECTORY];
 
-/** Yields the series in the order of their names. It lists only a few folders ahead of the caller. */
+/** Yields the series in the order of their names, and then those that only a link leads to. It lists only a few folders ahead of the caller. */
 export async function* walkSeries(
   root: string,
   options: WalkOptions,
   context: Context,
 ): AsyncGenerator<FoundSeries> {
   const isExcluded = await loadMatcher(options.exclude);
-  yield* visitAll([{ path: root, name: '.', parents: [] }], { options, context, isExcluded });
+  const walk: Walk = { options, context, isExcluded, searched: new Map(), links: new Set() };
+  yield* visitAll([{ path: root, name: '.', parents: [] }], walk);
+  for (const link of walk.links) yield* visitAll([link], walk);
 }
 
 async function* visitAll(visits: Visit[], walk: Walk): AsyncGenerator<FoundSeries> {
@@ -96,6 +102,7 @@ async function visit(at: Visit, walk: Walk): Promise<Visited> {
   const { path, name } = at;
   const { options, context } = walk;
   const parents = isS3Url(path) ? [] : [...at.parents, resolveFolder(at)];
+  if (parents.length > 0 && !claimFolder(at, parents.at(-1)!, walk)) return { below: [] };
   const folder = await readFolder(path, context);
   const entries: FolderEntry[] = [];
   const below: Visit[] = [];
@@ -118,6 +125,20 @@ async function visit(at: Visit, walk: Walk): Promise<Visited> {
           failedList(path, error),
         );
   return { series: { name, isObstacle: isBareRoot, list }, below };
+}
+
+/** Returns whether to search a local folder now. Otherwise it is skipped, or waits in `links`. */
+function claimFolder(at: Visit, resolved: string, { searched, links, options }: Walk): boolean {
+  const { path, parents } = at;
+  const isLink = parents.length > 0 && resolved !== join(parents.at(-1)!, basename(path), '/');
+  if (isLink && !links.has(at)) {
+    links.add(at);
+    return false;
+  }
+  const first = searched.get(resolved);
+  if (first === undefined) searched.set(resolved, path);
+  else options.onSkipped({ path, reason: describeSameFolder(first) });
+  return first === undefined;
 }
 
 const mayHoldBackup = ({ name }: FolderEntry): boolean => reasonToSkip(name) === undefined;

@@ -95,8 +95,9 @@ export function summarizeBackups(checked: readonly CheckedBackup[], options: Sum
   const { nowMs, maxAgeMs, skipped = [], doubts = [] } = options;
   // If two files have the same time, the later name counts as newer.
   const byTime = inOrderOfTime(checked, nowMs).toReversed();
-  const postdated = byTime.filter(({ modifiedMs = 0 }) => modifiedMs > nowMs + CLOCK_SKEW_MS);
-  const dated = byTime.filter((backup) => backup.modifiedMs !== undefined && !postdated.includes(backup));
+  const isPostdated = ({ modifiedMs = 0 }: CheckedBackup): boolean => modifiedMs > nowMs + CLOCK_SKEW_MS;
+  const postdated = byTime.filter(isPostdated);
+  const dated = byTime.filter((backup) => backup.modifiedMs !== undefined && !isPostdated(backup));
   const [newest] = dated;
   const [newestGood, ...older] = dated.filter(({ state }) => state === 'good');
   const comparable = older.filter(

@@ -5,7 +5,7 @@ import { timeText } from '../../base/text/time.ts';
 import { findDataTimeMs } from '../../check/backup-age.ts';
 import { countsAsDamage } from '../../check/outcome.ts';
 import { inOrderOfTime } from '../../input/backup-list.ts';
-import { isOutsideLayout } from '../../input/layouts.ts';
+import { isNamedAsBackup } from '../../input/layouts.ts';
 import { flagText } from '../../ui/flags.ts';
 import { wrapped } from '../../ui/print/text.ts';
 import type { ReportEntry } from '../../ui/report-entry.ts';
@@ -135,15 +135,16 @@ export function noticeLines(
   { quiet, maxAge }: { quiet: boolean; maxAge: string | undefined },
 ): string[] {
   const { inputs, skipped, warnings, tooOld } = result;
-  const inVerdicts = summarizeWarnings(inputs);
+  const inVerdicts = new Set(summarizeWarnings(inputs));
+  const hasLayout = inputs.some(({ path }) => isNamedAsBackup(path));
   const mayBeOther = (input: VerifiedInput): boolean =>
-    toState(input) === 'unchecked' && isOutsideLayout(input.path, inputs);
+    toState(input) === 'unchecked' && hasLayout && !isNamedAsBackup(input.path);
   const skippedLines = quiet ? [] : skipped.map(({ path, reason }) => `skipped ${path}: ${reason}`);
   // The row of each series has its warnings and its age.
   if (result.fleet) return skippedLines;
   return [
     ...skippedLines,
-    ...warnings.filter((warning) => !inVerdicts.includes(warning)).map((warning) => `Warning: ${warning}`),
+    ...warnings.filter((warning) => !inVerdicts.has(warning)).map((warning) => `Warning: ${warning}`),
     ...(inputs.some(mayBeOther)
       ? [`To skip a file that is not meant to be a backup, add ${flagText('exclude')} GLOB.`]
       : []),

@@ -1,4 +1,5 @@
 /** The result of `verify`, and its construction from the reports of the checks. */
+import { groupBy } from '../../base/groups.ts';
 import { type InputVerdict, INPUT_VERDICTS } from '../../check/outcome.ts';
 import { type OriginJson, originJson } from '../../store/schema/origin.ts';
 import { adviceSteps } from '../../check/advice.ts';
@@ -264,8 +265,8 @@ export function toVerifiedInput(report: VerifyReport, backup: CheckedBackup): Ve
 
 /** Returns each warning of the inputs once, with the first input that has it. */
 export function summarizeWarnings(inputs: readonly VerifiedInput[]): string[] {
-  return [...new Set(inputs.flatMap(({ warnings }) => warnings))].map((warning) => {
-    const [first, ...others] = inputs.filter(({ warnings }) => warnings.includes(warning));
+  const all = inputs.flatMap(({ path, warnings }) => [...new Set(warnings)].map((text) => ({ path, text })));
+  return [...groupBy(all, ({ text }) => text)].map(([warning, [first, ...others]]) => {
     return `${first!.path}${others.length > 0 ? ` and ${others.length} more` : ''}: ${warning}`;
   });
 }

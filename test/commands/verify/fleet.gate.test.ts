@@ -76,6 +76,29 @@ test('reports a series without a usable backup, and a loop of links', async (t) 
   assert.deepEqual(await rowsOf(root, { exclude: ['a/up', 'empty', 'un*', 'zero'] }), ['a good 1']);
 });
 
+test('searches a folder once, under its own name, whatever links lead to it', async (t) => {
+  const top = writeFiles(scratch(t), { 'root/z/1.db': BACKUP, 'outside/1.db': BACKUP });
+  const root = join(top, 'root');
+  for (const name of ['a', 'b']) symlinkSync('z', join(root, name));
+  for (const name of ['c', 'd']) symlinkSync('../outside', join(root, name));
+  assert.deepEqual(await rowsOf(root), ['z good 1', 'c good 1']);
+  const { skipped } = await verify(root, { recursive: true });
+  assert.deepEqual(
+    skipped.map(({ path, reason }) => `${path}: ${reason}`.replaceAll(`${root}/`, '')),
+    ['a: the same folder as z', 'b: the same folder as z', 'd: the same folder as c'],
+  );
+});
+
+test('lists the subfolder of a layout once, also if it has links to itself', async (t) => {
+  const root = writeFiles(scratch(t), { 'v2/Full-00000000-00000019-1772442000': BACKUP });
+  for (const link of ['latest', 'v2/a', 'v2/b']) symlinkSync(join(root, 'v2'), join(root, link));
+  const { inputs } = await verify(root);
+  assert.deepEqual(
+    inputs.map(({ path }) => relative(root, path)),
+    ['v2/Full-00000000-00000019-1772442000'],
+  );
+});
+
 test('applies --newest and --max-age to each series, and exits with the worst verdict', async (t) => {
   const directory = writeFleet(t);
   const run = (flags: string) => runCommand(`verify fleet --recursive ${flags}`.split(' '), { directory });
