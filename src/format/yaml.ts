@@ -2,10 +2,21 @@
  * The only import of the YAML library. It follows the specification, but etcd, kubectl, the kubelet and k3s read their
  * files with go-yaml v2, which has other rules for white space and numbers. Reading and writing both follow those rules.
  */
-import { CST, Document, Lexer, parse, type ScalarTag, stringify, type Tags, type YAMLError } from 'yaml';
+import {
+  CST,
+  Document,
+  Lexer,
+  parse,
+  parseDocument,
+  type Scalar,
+  visit,
+  type ScalarTag,
+  stringify,
+  type Tags,
+  type YAMLError,
+} from 'yaml';
+import { canIndent } from './proto/json-indentation.ts';
 import { type JsonObject, type JsonValue, stringifyJson } from './proto/json-ids.ts';
-
-export { parse as parseYaml } from 'yaml';
 
 /** Limit on the characters that are scanned for missing white space. Each insertion restarts the scan. */
 const SCAN_LENGTH_MAX = 1 << 20;
@@ -132,6 +143,22 @@ export function parseGoYaml(file: string): YamlResult {
   const result = tryParse(text);
   // The original shows the line on which a bracket or a quote was left open.
   return result.fault === undefined ? result : tryParse(original);
+}
+
+/** Parses a stored value. Returns undefined if a tree would hide a part of it, such as a duplicate key. Throws for an alias. */
+export function parseYamlValue(text: string, revive: (value: unknown) => unknown): unknown {
+  // The library compares each key with all others, and copies the line of each error.
+  const options = { uniqueKeys: false, prettyErrors: false, stringKeys: true, intAsBigInt: true } as const;
+  const document = parseDocument(text, { ...options, logLevel: 'error' });
+  if (document.errors.length > 0) return undefined;
+  let hasDuplicate = false;
+  visit(document, {
+    Map(_, { items }) {
+      hasDuplicate ||= new Set(items.map(({ key }) => (key as Scalar | null)?.value)).size < items.length;
+    },
+  });
+  if (hasDuplicate) return undefined;
+  return document.toJS({ maxAliasCount: 0, reviver: (_, value) => revive(value) });
 }
 
 /** Characters that the library does not escape, although go-yaml reads them as line breaks or rejects them. */
@@ -275,8 +302,12 @@ function printLeaf(value: JsonValue, margin: string): string {
   return isSimple ? String(value) : printScalarByLibrary(value);
 }
 
-/** Prints an object in the layout of kubectl. go-yaml and parsers of YAML 1.1 and 1.2 read the same values from it. */
+/**
+ * Prints an object in the layout of kubectl, or in flow style if the indentation would be out of proportion. go-yaml and
+ * parsers of YAML 1.1 and 1.2 read the same values from it.
+ */
 export function toYaml(object: JsonObject): string {
+  if (!canIndent(object)) return `${toFlowStyle(object)}\n`;
   const writer = new BlockWriter();
   writer.collection(object, '', '');
   return writer.isIrregular || writer.text === '' ? toYamlByLibrary(object) : writer.text;

@@ -1,8 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { parse as parseYaml } from 'yaml';
 import { toIndentedJson } from '../../src/format/kube/json.ts';
 import { type JsonObject, parseJson } from '../../src/format/proto/json-ids.ts';
-import { parseGoYaml, parseYaml, toYaml, toYamlByLibrary } from '../../src/format/yaml.ts';
+import { parseGoYaml, parseYamlValue, toYaml, toYamlByLibrary } from '../../src/format/yaml.ts';
 import { manifestSamples } from '../support/manifest-samples.ts';
 import { ACCEPTED_YAML, REJECTED_YAML } from '../support/yaml-samples.ts';
 
@@ -29,6 +30,13 @@ test('ends on a long file that is not YAML, such as a log beside a manifest', ()
 
 test('does not quote an unknown alias, which can be a secret', () => {
   assert.deepEqual(parseGoYaml('token: *secret'), { fault: 'it is not valid YAML' });
+});
+
+test('gives no tree for a stored value with a duplicate key, or with a collection as a key', () => {
+  const read = (text: string): unknown => parseYamlValue(text, (value) => value);
+  assert.deepEqual(read('a: { a: x }\nb: y'), { a: { a: 'x' }, b: 'y' });
+  for (const text of ['a: { b: x, b: y }', '1: x\n"1": y', '[a]: x'])
+    assert.equal(read(text), undefined, text);
 });
 
 test('writes manifests from which YAML 1.1 and 1.2 read the same values', () => {

@@ -127,3 +127,11 @@ export const WIDGET_DEFINITION = [
 ] as const;
 
 export const WIDGET = ['Widget', { apiVersion: 'example.com/v1' }] as const;
+
+/** Returns the JSON text `inner` within `depth` objects. */
+export const nestedJson = (depth: number, inner: string): string =>
+  `${'{"a":'.repeat(depth)}${inner}${'}'.repeat(depth)}`;
+
+/** Returns the JSON of the custom resource `w` in the namespace `a`. */
+export const widgetJson = (spec: string): string =>
+  `{"apiVersion":"example.com/v1","kind":"Widget","metadata":{"name":"w","namespace":"a"},"spec":${spec}}`;

@@ -1,4 +1,5 @@
 /** Formats the report of `k8s deleted`: the deletions by time, namespace and kind, and the commands that undo them. */
+import { groupBy } from '../../base/groups.ts';
 import { joinWithAnd, plural } from '../../base/text/humanize.ts';
 import { formatTime } from '../../base/text/time.ts';
 import { flagText } from '../../ui/flags.ts';
@@ -94,12 +95,9 @@ function summarize(report: K8sDeletedResult): string {
 }
 
 function listRows({ wholeNamespace, objects }: Incident, isVerbose: boolean): ReportEntry[] {
-  const groups = new Map<unknown, DeletedObject[]>();
-  for (const object of objects) {
-    const name = isVerbose ? object : `${object.resource} ${object.namespace}`;
-    if (groups.has(name)) groups.get(name)!.push(object);
-    else groups.set(name, [object]);
-  }
+  const groups = groupBy(objects, (object) =>
+    isVerbose ? object : `${object.resource} ${object.namespace}`,
+  );
   return [...groups.values()].map(([first, ...more]) => {
     const { namespace, kind, name, existsAgain } = first!;
     const suffix = existsAgain ? ' (exists again)' : '';
@@ -129,8 +127,8 @@ function selectShown(report: K8sDeletedResult, isVerbose: boolean): Incident[] {
   const others = restorable.filter(({ wholeNamespace, namespace }) => !wholeNamespace && namespace !== null);
   const hiddenCount = isVerbose || !hasTimes(report) ? 0 : others.length - SHOWN_COMMANDS;
   // An uninstall deletes objects just before their namespace, and the command for the namespace lacks them.
-  const isUninstall = ({ namespace }: Incident): boolean =>
-    namespaces.some((whole) => whole.namespace === namespace);
+  const names = new Set(namespaces.map(({ namespace }) => namespace));
+  const isUninstall = ({ namespace }: Incident): boolean => names.has(namespace);
   return [
     ...namespaces,
     ...clusterWide,
@@ -138,7 +136,30 @@ function selectShown(report: K8sDeletedResult, isVerbose: boolean): Incident[] {
   ];
 }
 
-function describeIncident(incident: Incident, shown: readonly Incident[], report: K8sDeletedResult): string {
+/** The facts about the shown incidents of one namespace. */
+interface NamespaceIncidents {
+  /** Number of deletions of the namespace itself. */
+  wholeCount: number;
+  /** Lowest revision of the other incidents. */
+  partRevisionMin: number;
+}
+
+function summarizeNamespaces(shown: readonly Incident[]): Map<string | null, NamespaceIncidents> {
+  const namespaces = new Map<string | null, NamespaceIncidents>();
+  for (const { namespace, wholeNamespace, revision } of shown) {
+    const facts = namespaces.get(namespace) ?? { wholeCount: 0, partRevisionMin: Infinity };
+    if (wholeNamespace) facts.wholeCount++;
+    else facts.partRevisionMin = Math.min(facts.partRevisionMin, revision);
+    namespaces.set(namespace, facts);
+  }
+  return namespaces;
+}
+
+function describeIncident(
+  incident: Incident,
+  siblings: NamespaceIncidents,
+  report: K8sDeletedResult,
+): string {
   const { namespace, wholeNamespace, definition, objects, revision } = incident;
   const first = objects[0]!;
   if (definition !== null)
@@ -148,9 +169,8 @@ function describeIncident(incident: Incident, shown: readonly Incident[], report
     if (!hasTimes(report)) return `what is missing ${place}`;
     return `what was deleted ${place} ${first.deletedAt === null ? `after revision ${revision}` : `since ${timeText(first)}`}`;
   }
-  const siblings = shown.filter((other) => other !== incident && other.namespace === namespace);
-  const isRepeated = siblings.some((other) => other.wholeNamespace);
-  const lacksSome = siblings.some((other) => !other.wholeNamespace && other.revision < revision);
+  const isRepeated = siblings.wholeCount > 1;
+  const lacksSome = siblings.partRevisionMin < revision;
   return `the namespace ${namespace}${isRepeated ? ` as of ${timeText(first)}` : ''}${lacksSome ? ', without what was deleted before it' : ''}`;
 }
 
@@ -166,10 +186,12 @@ function commandLines(report: K8sDeletedResult, isVerbose: boolean): string {
         `Some objects are encrypted: add ${flagText('encryption-config')} with the file of the API server`,
       ),
     );
+  const namespaces = summarizeNamespaces(shown);
   for (const incident of shown) {
+    const siblings = namespaces.get(incident.namespace)!;
     const part = incident.compacted ? 'a part of ' : '';
     lines.push(
-      stepLines(`To bring back ${part}${describeIncident(incident, shown, report)}`, incident.command!),
+      stepLines(`To bring back ${part}${describeIncident(incident, siblings, report)}`, incident.command!),
     );
     if (hasContainer(incident) && incident.objects[0]!.endRevision === null)
       lines.push(stepLines('It is still terminating: apply the manifests once it is gone'));

@@ -124,7 +124,7 @@ export async function listDeleted(
   const candidates: Candidate[] = [];
   /** The last value of each key that exists. Its revision is set once its deletion has begun. */
   const lives = new Map<string, Candidate>();
-  const ended = new Map<string, DeletedObject[]>();
+  const ended: Array<[key: string, deleted: DeletedObject]> = [];
   // The key directory has reported the malformed records.
   await eachRecord(objects.state.rows, { pacer: objects.pacer, report: () => {} }, (record, row) => {
     const { isTombstone, main } = record;
@@ -147,11 +147,11 @@ export async function listDeleted(
     }
     if (isTombstone) {
       life.deleted.endRevision = main;
-      ended.set(key, [...(ended.get(key) ?? []), life.deleted]);
+      ended.push([key, life.deleted]);
       lives.delete(key);
     } else lives.set(key, life);
-    for (const earlier of ended.get(key) ?? []) earlier.existsAgain = !isTombstone;
   });
+  for (const [key, deleted] of ended) deleted.existsAgain = lives.has(key);
   const clock = times.dated();
   const found = select(candidates, query);
   for (const object of found) {

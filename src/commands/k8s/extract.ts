@@ -132,7 +132,7 @@ async function writeManifests(job: Extraction, context: Context): Promise<K8sExt
     definitions,
     prerequisiteCount,
     managersFileCount: writer.managersFileCount,
-    keptVolumes,
+    keptVolumes: [...keptVolumes],
   };
   const isPartial = state.firstDamage() !== undefined || newer?.isDamaged || unreadable.size > 0;
   return {

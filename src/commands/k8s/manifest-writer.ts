@@ -53,7 +53,7 @@ export class ManifestWriter {
   readonly unreadable = new Map<string, Unreadable>();
   readonly unknownFields = new Set<string>();
   readonly definitions: string[] = [];
-  readonly keptVolumes: string[] = [];
+  readonly keptVolumes = new Set<string>();
   prerequisiteCount = 0;
   managersFileCount = 0;
   helmObjectCount = 0;
@@ -115,7 +115,7 @@ export class ManifestWriter {
     this.#notePrerequisites(place);
     const keepsVolume = place.kind === 'PersistentVolumeClaim' && this.#claimVolume(object);
     // A volume can have been retained after the revision. With its old policy, it would be deleted with its claim.
-    const isKept = place.kind === 'PersistentVolume' && this.keptVolumes.includes(place.name);
+    const isKept = place.kind === 'PersistentVolume' && this.keptVolumes.has(place.name);
     const manifest = this.#options.isApplyReady
       ? applyReady(servedDefinition(object), place, { keepsVolume: keepsVolume || isKept })
       : servedObject(object, entry);
@@ -171,7 +171,7 @@ export class ManifestWriter {
         `the claim ${textAt(claim, 'metadata.name')} gets an empty volume, because ${name} ${VOLUME_LOSSES[fate]}`,
       );
     if (fate !== 'kept') return false;
-    this.keptVolumes.push(name);
+    this.keptVolumes.add(name);
     this.#needed.add(VOLUMES_FOLDER + name);
     return true;
   }

@@ -86,7 +86,7 @@ export function describeChange(pair: ObjectPair, options: ShownOptions): ObjectC
   const { change, key, place } = pair;
   const before = pair.before && selectFields(pair.before, options);
   const after = pair.after && selectFields(pair.after, options);
-  const differences = before && after ? [...diffTrees(before.fields, after.fields)] : undefined;
+  const differences = before && after ? diffTrees(before.fields, after.fields) : undefined;
   if (differences?.length === 0) return undefined;
   const isSecret = place.kind === 'Secret' && !options.showSecrets;
   const fields = valueChangesJson(isSecret ? differences?.map(hideSecret) : differences);

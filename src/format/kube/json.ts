@@ -1,11 +1,13 @@
 /** Prints objects as JSON like kubectl: sorted keys, indented by four spaces. */
+import { canIndent } from '../proto/json-indentation.ts';
 import { type JsonObject, type JsonValue, stringifyJson } from '../proto/json-ids.ts';
 
 const INDENT = '    ';
 const SURROGATE = /[\ud800-\udfff]/;
 
+/** Prints one line if the indentation would be out of proportion. */
 export function toIndentedJson(object: JsonObject): string {
-  return `${indented(object, '')}\n`;
+  return `${canIndent(object) ? indented(object, '') : stringifyJson(object)}\n`;
 }
 
 function indented(value: JsonValue, margin: string): string {

@@ -1,7 +1,7 @@
 /** Finds in `metadata.managedFields` who has changed an object. Source: structured-merge-diff, package `fieldpath`. */
 import { isDeepStrictEqual } from 'node:util';
 import { CorruptError } from '../../errors.ts';
-import { type JsonObject, type JsonValue, parseJson } from '../proto/json-ids.ts';
+import { type JsonObject, type JsonValue, parseJson, stringifyJson } from '../proto/json-ids.ts';
 import { isObject } from '../proto/member-json.ts';
 import { itemsOf, membersOf, textAt } from './members.ts';
 
@@ -32,8 +32,11 @@ export function findManagers(before: ManagedObject | undefined, after: ManagedOb
   const earlier = new Set(before?.managedFields.map(identify));
   const hasWritten = (entry: JsonObject): boolean =>
     entry['subresource'] !== 'status' && !earlier.has(identify(entry));
+  const indexes: ItemIndexes = new Map();
   return after.managedFields
-    .filter((entry) => hasWritten(entry) || ownsChange(entry['fieldsV1'], before?.fields, after.fields))
+    .filter(
+      (entry) => hasWritten(entry) || ownsChange(entry['fieldsV1'], [before?.fields, after.fields], indexes),
+    )
     .map((entry) => ({
       name: textAt(entry, 'manager'),
       subresource: textAt(entry, 'subresource') || null,
@@ -41,27 +44,52 @@ export function findManagers(before: ManagedObject | undefined, after: ManagedOb
     }));
 }
 
+/** For each list, and each set of members that selects from it, the items by the values of those members. */
+type ItemIndexes = Map<JsonValue | undefined, Map<string, Map<string, JsonObject>>>;
+
 function ownsChange(
   owned: JsonValue | undefined,
-  before: JsonValue | undefined,
-  after: JsonValue | undefined,
+  [before, after]: ReadonlyArray<JsonValue | undefined>,
+  indexes: ItemIndexes,
 ): boolean {
   if (after === undefined) return false;
   const parts = Object.entries(membersOf(owned));
   // The owner of an object need not own its members.
   if (parts.length === 0) return !isObject(after) && !isDeepStrictEqual(before, after);
-  return parts.some(([part, inner]) => ownsChange(inner, selectPart(before, part), selectPart(after, part)));
+  return parts.some(([part, inner]) =>
+    ownsChange(inner, [selectPart(before, part, indexes), selectPart(after, part, indexes)], indexes),
+  );
 }
 
 /** `f:NAME` selects a member, and `k:JSON` the item of a list that has these members. */
-function selectPart(value: JsonValue | undefined, part: string): JsonValue | undefined {
+function selectPart(value: JsonValue | undefined, part: string, indexes: ItemIndexes): JsonValue | undefined {
   if (part.startsWith('f:')) return membersOf(value)[part.slice(2)];
   if (!part.startsWith('k:')) return undefined;
   try {
-    const keys = Object.entries(membersOf(parseJson(part.slice(2))));
-    return itemsOf(value).find((item) => keys.every(([name, key]) => item[name] === key));
+    return findItem(value, membersOf(parseJson(part.slice(2))), indexes);
   } catch (error) {
     if (error instanceof CorruptError) return undefined;
     throw error;
   }
+}
+
+/** Returns the first item that has the members of `wanted`. */
+function findItem(
+  list: JsonValue | undefined,
+  wanted: JsonObject,
+  indexes: ItemIndexes,
+): JsonObject | undefined {
+  const names = Object.keys(wanted).sort();
+  const identify = (item: JsonObject): string => stringifyJson(names.map((name) => ({ value: item[name] })));
+  const ofList = indexes.get(list) ?? new Map<string, Map<string, JsonObject>>();
+  const selector = stringifyJson(names);
+  const index =
+    ofList.get(selector) ??
+    new Map(
+      itemsOf(list)
+        .toReversed()
+        .map((item) => [identify(item), item]),
+    );
+  indexes.set(list, ofList.set(selector, index));
+  return index.get(identify(wanted));
 }

@@ -3,9 +3,10 @@
  * throws. A malformed value yields an error message and the parts that could be decoded.
  */
 import { latin1 } from '../../base/bytes/order.ts';
+import { withCommas } from '../../base/text/humanize.ts';
 import { CorruptError } from '../../errors.ts';
 import { bytes, embed, text } from '../proto/field.ts';
-import { type JsonObject, parseJson } from '../proto/json-ids.ts';
+import { isTooDeep, JSON_DEPTH_MAX, type JsonObject, parseJson } from '../proto/json-ids.ts';
 import { message } from '../proto/message.ts';
 import { decodeEncryptedPrefix, isEncrypted } from './encrypted-prefix.ts';
 import { membersOf, textAt } from './members.ts';
@@ -33,7 +34,7 @@ export interface KubeHead {
   keyName?: string;
   /** The plugin's key id, for `kms` v2. */
   keyId?: string;
-  /** Error message if the object is malformed. */
+  /** Error message if the object is malformed, or is JSON beyond the limit on nesting. */
   problem?: string;
 }
 
@@ -76,7 +77,7 @@ const NODE = message('Node', {
 /** Returns the version that a Node reports, or the empty string. It skips the other fields of a protobuf object. */
 export function decodeKubeletVersion(value: Uint8Array): string {
   if (latin1(value.subarray(0, PROTOBUF_MAGIC.length)) !== PROTOBUF_MAGIC)
-    return textAt(parseObject(value), 'status.nodeInfo.kubeletVersion');
+    return textAt(parseObject(value).object, 'status.nodeInfo.kubeletVersion');
   const { value: node } = attempt(() =>
     NODE.decode(ENVELOPE.decode(value.subarray(PROTOBUF_MAGIC.length)).raw),
   );
@@ -117,17 +118,20 @@ function decode(value: Uint8Array, depth: Depth): KubeValue {
   if (start === PROTOBUF_MAGIC) return decodeProtobuf(value.subarray(PROTOBUF_MAGIC.length), depth);
   if (start.startsWith(CBOR_MAGIC)) return { encoding: 'cbor' };
   if (isEncrypted(value)) return describeEncrypted(value);
-  const object = value[0] === OPENING_BRACE ? parseObject(value) : undefined;
+  const { object, problem } = value[0] === OPENING_BRACE ? parseObject(value) : {};
+  if (problem !== undefined) return { encoding: 'json', problem };
   if (object) return { encoding: 'json', ...headOf(object), ...(isWhole ? { object } : {}) };
   if (!isText(value)) return { encoding: 'binary' };
   return { encoding: 'text', ...(isWhole ? { text: Buffer.from(value).toString() } : {}) };
 }
 
-function parseObject(value: Uint8Array): JsonObject | undefined {
+/** Returns neither field for a value that is not JSON. */
+function parseObject(value: Uint8Array): Pick<KubeValue, 'object' | 'problem'> {
   try {
-    return parseJson(value) as JsonObject;
-  } catch {
-    return undefined;
+    return { object: parseJson(value) as JsonObject };
+  } catch (error) {
+    if (!isTooDeep(error)) return {};
+    return { problem: `nested deeper than the limit of ${withCommas(JSON_DEPTH_MAX)} levels` };
   }
 }
 

@@ -21,6 +21,7 @@ export function explainUnreadable(key: string, value: KubeValue): Unreadable {
   }
   if (encoding === 'cbor')
     return { key, kind: 'unsupported', reason: 'stored as CBOR, which is not supported' };
+  if (encoding === 'json' && problem !== undefined) return { key, kind: 'unsupported', reason: problem };
   const isUnknownType = kind !== undefined && problem === undefined;
   const reason = isUnknownType
     ? `unknown type ${apiVersion} ${kind}`

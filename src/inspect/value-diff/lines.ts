@@ -4,6 +4,8 @@ import { structuredPatch } from 'diff';
 const CONTEXT_LINES = 2;
 /** Maximum number of inserted and deleted lines. The run time is quadratic in this number. */
 const EDITS_MAX = 1000;
+/** Limit on the square of that number for each character, because one value can hold many texts of short lines. */
+const COST_RATIO_MAX = 16;
 const LINES_MAX = 100_000;
 
 /** Returns the hunks with their headers, or undefined if the texts are too long or too different to compare quickly. */
@@ -12,7 +14,8 @@ export function diffLines(before: string, after: string): string[] | undefined {
   const isOpen = !before.endsWith('\n') && !after.endsWith('\n');
   // If neither text ends in a newline, add one to suppress the "No newline at end of file" markers.
   const end = isOpen ? '\n' : '';
-  const options = { context: CONTEXT_LINES, maxEditLength: EDITS_MAX };
+  const affordable = Math.ceil(Math.sqrt(COST_RATIO_MAX * (before.length + after.length)));
+  const options = { context: CONTEXT_LINES, maxEditLength: Math.min(EDITS_MAX, affordable) };
   const patch = structuredPatch('', '', before + end, after + end, '', '', options);
   return patch?.hunks.flatMap(({ oldStart, oldLines, newStart, newLines, lines }) => [
     `@@ -${oldStart},${oldLines} +${newStart},${newLines} @@`,

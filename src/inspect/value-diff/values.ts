@@ -4,7 +4,7 @@
  */
 import { decodeKubeValue } from '../../format/kube/value.ts';
 import { type JsonValue, parseJson } from '../../format/proto/json-ids.ts';
-import { parseYaml } from '../../format/yaml.ts';
+import { parseYamlValue } from '../../format/yaml.ts';
 import { firstDifference, type StoredValue, readWhole } from './stored.ts';
 import { diffTrees, type TreeChange } from './trees.ts';
 
@@ -49,7 +49,7 @@ export function diffValues(before: StoredValue, after: StoredValue): ValueChange
 function diffContents(before: Content, after: Content): TreeChange[] | undefined {
   for (const form of ['tree', 'text'] as const) {
     if (before[form] === undefined || after[form] === undefined) continue;
-    const changes = [...diffTrees(before[form], after[form])];
+    const changes = diffTrees(before[form], after[form]);
     if (changes.length > 0) return withoutManagedFields(changes);
   }
   return undefined;
@@ -82,8 +82,7 @@ function readTree(text: string): JsonValue | undefined {
   try {
     if (text.startsWith('[')) return parseJson(text);
     if (text.length > YAML_MAX || !TREE_LINE.test(text)) return undefined;
-    const options = { intAsBigInt: true, logLevel: 'silent', maxAliasCount: 0 } as const;
-    const tree = parseYaml(text, (_, value: unknown) => plainInteger(value), options) as JsonValue;
+    const tree = parseYamlValue(text, plainInteger) as JsonValue;
     return typeof tree === 'object' && tree !== null ? tree : undefined;
   } catch {
     // A value that does not parse is compared as text.

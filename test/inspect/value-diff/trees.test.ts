@@ -4,7 +4,7 @@ import type { JsonValue } from '../../../src/format/proto/json-ids.ts';
 import { diffTrees, type TreeChange } from '../../../src/inspect/value-diff/trees.ts';
 import * as fc from '../../support/fast-check.ts';
 
-const diff = (before: JsonValue, after: JsonValue): TreeChange[] => [...diffTrees(before, after)];
+const diff = (before: JsonValue, after: JsonValue): TreeChange[] => diffTrees(before, after);
 
 test('reports fields by path and brackets unusual names', () => {
   assert.deepEqual(
@@ -90,3 +90,28 @@ function sorted(value: JsonValue): unknown {
   const entries = Object.entries(value).map(([name, item]) => [name, sorted(item!)] as const);
   return Object.fromEntries(entries.sort(([a], [b]) => (a < b ? -1 : 1)));
 }
+
+test('reports many changes below a long path as one, and a few by their own paths', () => {
+  const name = 'n'.repeat(200);
+  const [before, after] = [1, 2].map((digit) => Array<number>(1000).fill(digit)) as [number[], number[]];
+  assert.deepEqual(diff({ [name]: before }, { [name]: after }), [{ path: name, before, after }]);
+  assert.deepEqual(diff({ [name]: before }, { [name]: before.with(7, 2) }), [
+    { path: `${name}[7]`, before: 1, after: 2 },
+  ]);
+  assert.equal(diff({ a: before }, { a: after }).length, 1000);
+});
+
+test('reads a value in lists within lists only a few times', () => {
+  let readCount = 0;
+  const nest = (digit: number): JsonValue => {
+    const inner = {
+      get a(): number {
+        readCount++;
+        return digit;
+      },
+    };
+    return Array.from({ length: 100 }).reduce<JsonValue>((list) => [list], inner);
+  };
+  assert.equal(diff(nest(1), nest(2)).length, 1);
+  assert.ok(readCount < 10, `${readCount} reads`);
+});

@@ -1,4 +1,5 @@
 /** The documents from which clients learn the resources. Each resource has one version, that of its stored objects. */
+import { groupBy } from '../../../base/groups.ts';
 import { textAt } from '../../../format/kube/members.ts';
 import { apiGroup } from '../../../format/kube/resources.ts';
 import type { JsonInput } from '../../../format/proto/json-ids.ts';
@@ -9,15 +10,11 @@ export const READ_VERBS = ['get', 'list', 'watch'];
 
 /** Returns the documents by the path of their URL. */
 export function buildDiscovery(objects: KubeObjects, { resources }: Catalog): Map<string, JsonInput> {
-  const byVersion = new Map<string, StoredResource[]>();
-  for (const resource of resources.values()) {
-    const { apiVersion } = resource;
-    if (apiVersion !== undefined) byVersion.set(apiVersion, [...(byVersion.get(apiVersion) ?? []), resource]);
-  }
-  const groupVersions = [...byVersion.keys()];
-  const groups = [...new Set(groupVersions.map(apiGroup))]
-    .filter((name) => name !== '')
-    .map((name) => describeGroup(name, groupVersions));
+  const served = [...resources.values()].filter(({ apiVersion }) => apiVersion !== undefined);
+  const byVersion = groupBy(served, ({ apiVersion }) => apiVersion!);
+  const groups = [...groupBy(byVersion.keys(), apiGroup)]
+    .filter(([name]) => name !== '')
+    .map(([name, groupVersions]) => describeGroup(name, groupVersions));
   return new Map<string, JsonInput>([
     ['/version', describeVersion(objects, resources.get('nodes')!)],
     ['/api', { kind: 'APIVersions', versions: ['v1'] }],
@@ -38,9 +35,10 @@ export const versionPath = (apiVersion: string): string =>
   `/${apiVersion.includes('/') ? 'apis' : 'api'}/${apiVersion}`;
 
 function describeGroup(name: string, groupVersions: readonly string[]) {
-  const versions = groupVersions
-    .filter((groupVersion) => apiGroup(groupVersion) === name)
-    .map((groupVersion) => ({ groupVersion, version: groupVersion.slice(name.length + 1) }));
+  const versions = groupVersions.map((groupVersion) => ({
+    groupVersion,
+    version: groupVersion.slice(name.length + 1),
+  }));
   return { name, versions, preferredVersion: versions[0] };
 }
 

@@ -42,8 +42,8 @@ interface Startup {
 }
 
 function readStartup(pod: JsonObject): Startup {
-  const names = listSidecars(pod);
-  const isSidecar = (status: JsonObject): boolean => names.includes(textAt(status, 'name'));
+  const names = new Set(listSidecars(pod));
+  const isSidecar = (status: JsonObject): boolean => names.has(textAt(status, 'name'));
   const isDone = (status: JsonObject): boolean =>
     hasSucceeded(status) || (isSidecar(status) && status['started'] === true);
   const statuses = itemsAt(pod, 'status.initContainerStatuses');
@@ -107,7 +107,10 @@ function describeRestarts(pod: JsonObject, nowMs: number): string {
 
 function describeGates(pod: JsonObject): string {
   const gates = itemsAt(pod, 'spec.readinessGates');
-  const passed = gates.filter((gate) => hasCondition(pod, textAt(gate, 'conditionType')));
+  // The first condition of a type counts.
+  const conditions = itemsAt(pod, 'status.conditions').toReversed();
+  const statuses = new Map(conditions.map(({ type, status }) => [type, status]));
+  const passed = gates.filter((gate) => statuses.get(textAt(gate, 'conditionType')) === 'True');
   return gates.length === 0 ? NONE : `${passed.length}/${gates.length}`;
 }
 
