@@ -3,6 +3,7 @@
  * for a key of similar size. Keys are aligned to 8 bytes and never span two chunks.
  */
 import { latin1 } from '../../base/bytes/order.ts';
+import { collectGarbage } from '../../base/bytes/garbage.ts';
 
 const CHUNK_SIZE = 1 << 16;
 const ALIGNMENT = 8;
@@ -53,11 +54,14 @@ export class KeyArena {
 
   /** Removes all keys, and keeps the memory for reuse. */
   clear(): void {
+    const hasLongKeys = this.#chunks.some(({ length }) => length > CHUNK_SIZE);
     this.#spare.push(...this.#chunks.filter(({ length }) => length === CHUNK_SIZE));
     this.#chunks.length = 0;
     this.#freed.clear();
     this.#used = CHUNK_SIZE;
     this.sizeBytes = 0;
+    // The chunk of a long key is not reused.
+    if (hasLongKeys) collectGarbage();
   }
 
   /** Frees a key of `size` bytes. */
