@@ -8,6 +8,7 @@ import { readCommandLine } from './argv.ts';
 import { listSubcommands } from './commands.ts';
 import { completeFlag, type CompletionRequest, printWords, wordsToParse } from '../ui/completion.ts';
 import { flagText } from '../ui/flags.ts';
+import { inheritedFlags } from '../ui/global-flags.ts';
 import { writeOut } from '../ui/output.ts';
 import { GLOBAL_FLAGS } from '../ui/shared-flags.ts';
 
@@ -20,7 +21,8 @@ export async function printCompletions(
   const { current } = request;
   const { command, path, operands, pendingFlag } = await readCommandLine(wordsToParse(request), program);
   const [file] = operands;
-  if (completeFlag(request, { ...GLOBAL_FLAGS, ...command?.flags }, pendingFlag)) return;
+  if (completeFlag(request, { ...inheritedFlags(GLOBAL_FLAGS, command), ...command?.flags }, pendingFlag))
+    return;
   if (command === undefined) return printWords(await listSubcommands(path[0], program), current);
   if (command.operands.areKeys && file !== undefined) {
     writeOut('keys\n');

@@ -72,6 +72,12 @@ export interface Command<Call = CommandCall, Outcome = Ending> {
   flags: Flags;
   /** Names of the flags with `isRequired`. */
   required?: readonly string[];
+  /** The values of `--write-out` that the command prints, if it lacks some of the usual ones. */
+  formats?: readonly string[];
+  /** Global flags that the command accepts but does not use. Help and completion omit them. */
+  unusedFlags?: readonly string[];
+  /** Whether etcdutl has the command, so that `--compat` has an output to match. */
+  isInEtcdutl?: boolean;
   /** Whether exit codes follow diff(1), where 1 means that the inputs differ. */
   isComparison?: boolean;
   /** Whether the command accepts {@link IGNORED_FLAGS}. They never reach `run`. */
@@ -92,7 +98,7 @@ export interface Command<Call = CommandCall, Outcome = Ending> {
 const INPUT_FLAG: Flag = {
   kind: 'text',
   isOperand: true,
-  text: 'Read this input; the same as the first argument',
+  text: 'Use this path as the first argument',
 };
 
 /** The connection flags of etcdctl. It has them for every command, so copied command lines have them too. */

@@ -15,10 +15,11 @@ const ARCHIVE_NOTE =
 
 /**
  * Returns whether the command's first operand is an input path, in which case its help gets the note on archives.
- * Commands that accept `-` for stdin are excluded, because their help has its own text about archives.
+ * Commands that accept `-` for stdin are excluded, because their help has its own text about archives. So are
+ * commands that decrypt nothing: they open no input.
  */
-const hasInputPath = ({ operands }: DescribedCommand): boolean =>
-  /^<(?:file|dir|before)(?!\|-)/.test(operands.usage);
+const hasInputPath = ({ operands, unusedFlags }: DescribedCommand): boolean =>
+  /^<(?:file|dir|before)(?!\|-)/.test(operands.usage) && !unusedFlags?.includes('identity');
 
 /** Returns the first paragraphs of a command's help: the usage line, the summary and the details. */
 export function helpParagraphs(command: DescribedCommand, program: string): string[] {

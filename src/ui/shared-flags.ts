@@ -46,6 +46,9 @@ export const GLOBAL_FLAGS = {
   help: { kind: 'boolean', short: 'h', text: 'Show help' },
 } as const satisfies Flags;
 
+/** The global flags that have no effect on a command that only prints a text of its own. */
+export const WORK_FLAG_NAMES = [...Object.keys(ACCESS_FLAGS), 'log-level', 'log-format'];
+
 /** Flags for connecting to a running server, named as in etcdctl. */
 export const CONNECTION_FLAGS = {
   endpoints: {

@@ -5,6 +5,8 @@ import { latin1 } from '../bytes/order.ts';
 const PLAIN = /^[\x20-\x7e]*$/;
 /** Characters that `unicode.IsPrint` rejects: all except letters, marks, numbers, punctuation, symbols and space. */
 const UNPRINTABLE = /[^\p{L}\p{M}\p{N}\p{P}\p{S} ]/gu;
+/** C0 and C1 controls, the separators of lines and paragraphs, and the marks that change the direction of text. */
+const CONTROLS = /[\p{Cc}\p{Zl}\p{Zp}\p{Bidi_Control}]/gu;
 const SPECIAL: Readonly<Record<number, string>> = {
   0x07: '\\a',
   0x08: '\\b',
@@ -90,14 +92,21 @@ export function escapeText(bytes: Uint8Array): string {
   return text.toString('utf8', 0, length);
 }
 
-/** Escapes control characters as JSON does, so that text from a file or its name cannot control a terminal. */
-export function escapeControls(line: string): string {
-  return line.replaceAll(/\p{Cc}/gu, (character) => `\\u${hex(character.charCodeAt(0), 4)}`);
+/** Returns whether {@link escapeControls} changes the text. */
+export function hasControls(text: string): boolean {
+  return text.search(CONTROLS) >= 0;
 }
 
-/** Like {@link escapeControls}, but keeps line breaks and tabs. */
+/** Escapes control characters as JSON does, so that text from a file or its name cannot control a terminal. */
+export function escapeControls(line: string): string {
+  return line.replace(CONTROLS, escapeCharacter);
+}
+
+/** Like {@link escapeControls}, but keeps line breaks and tabs. The value of a JSON text stays the same. */
 export function escapeControlsInLines(text: string): string {
-  return text.replaceAll(/[^\P{Cc}\n\t]/gu, escapeControls);
+  return text.replace(CONTROLS, (character) =>
+    '\n\t'.includes(character) ? character : escapeCharacter(character),
+  );
 }
 
 /**
@@ -139,7 +148,7 @@ export function hasRawBytes(text: string): boolean {
   return RAW_BYTE.test(text);
 }
 
-/** Escapes a non-ASCII character. */
+/** Escapes a character by its code point. */
 function escapeCharacter(character: string): string {
   const code = character.codePointAt(0)!;
   return code < 0x10000 ? `\\u${hex(code, 4)}` : `\\U${hex(code, 8)}`;

@@ -2,6 +2,7 @@
  * Commands that the operator copies into a shell. Only {@link sh} builds one, from text in the source code and from quoted
  * words. A value from the data therefore cannot become an option or a second command.
  */
+import { hasControls } from './go-text.ts';
 
 declare const KIND: unique symbol;
 
@@ -92,11 +93,11 @@ export function copyFromSsh(host: string, source: string, name: string): ShellTe
  */
 export function shellQuote(word: string): string {
   if (PLAIN_WORD.test(word)) return word;
-  if (/\p{Cc}/u.test(word))
-    return `"$(printf %b ${shellQuote(word.replaceAll(/[\p{Cc}\\!]/gu, octalEscape))})"`;
+  if (hasControls(word)) return `"$(printf %b ${shellQuote(word.replaceAll(/./gsu, escapeForPrintf))})"`;
   return `'${word.replaceAll("'", String.raw`'\''`)}'`;
 }
 
-function octalEscape(character: string): string {
+function escapeForPrintf(character: string): string {
+  if (!hasControls(character) && !'\\!'.includes(character)) return character;
   return Array.from(Buffer.from(character), (byte) => `\\0${byte.toString(8).padStart(3, '0')}`).join('');
 }

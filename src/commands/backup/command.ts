@@ -51,6 +51,7 @@ export const backupCommand = defineOperation({
   ],
   operands: { usage: '<destination>', min: 1, max: 1, isNotInput: true, upstream: 'own' },
   flags: FLAGS,
+  unusedFlags: ['identity'],
   examples: [
     ['backup /var/backups/etcd --keep 14', 'keep the last 14 backups of the etcd of this host'],
     ['backup /var/backups/etcd --keep-daily 14 --keep-monthly 12', 'keep backups by age'],

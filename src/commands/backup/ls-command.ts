@@ -30,6 +30,7 @@ export const backupLsCommand = defineOperation({
   ],
   operands: { usage: '<destination>', min: 1, max: 1, isNotInput: true, upstream: 'own' },
   flags: FLAGS,
+  unusedFlags: ['identity'],
   examples: [
     ['backup ls /var/backups/etcd', 'list the backups'],
     ['backup ls /var/backups/etcd --keep-daily 14', 'show what this rule would prune'],

@@ -1,4 +1,5 @@
 /** The text of `bundle create`. */
+import { escapeControls } from '../../base/text/go-text.ts';
 import { humanizeBytes } from '../../base/text/humanize.ts';
 import { detectOutputForm } from '../../output/name.ts';
 import { labeledLine as line, tookLine } from '../../ui/print/text.ts';
@@ -8,7 +9,7 @@ export function bundleText(result: BundleCreateResult): string {
   const { output, wal, parts } = result;
   const target =
     output !== null && detectOutputForm(output) === 'stdout' ? 'stdout' : (output ?? result.toCommand);
-  let text = `bundled ${result.paths[0] ?? result.endpoint} as ${target}\n`;
+  let text = `${escapeControls(`bundled ${result.paths[0] ?? result.endpoint} as ${target}`)}\n`;
   text += line('content', describeKind(result));
   text += line('revision', describeRevision(result));
   const isAlone = result.container === 'db.gz';

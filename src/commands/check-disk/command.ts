@@ -20,6 +20,7 @@ export const checkDiskCommand = defineOperation({
   ],
   operands: { usage: '<dir>', min: 1, max: 1, upstream: 'own' },
   flags: FLAGS,
+  unusedFlags: ['timeout', 'identity'],
   examples: [
     ['check disk /var/lib/etcd', 'measure the disk before etcd is started on it'],
     ['check disk /var/lib/etcd --allow-running', 'measure it while etcd runs'],

@@ -19,6 +19,7 @@ export const checkV2storeCommand = defineOperation({
     'Reads the .snap file that etcd 3.5 starts from, and the WAL after it. Exits with 1 if there is v2 data.',
   operands: { usage: '<dir>', min: 0, max: 1, flags: ['data-dir'], upstream: 'ignore' },
   flags: FLAGS,
+  isInEtcdutl: true,
   examples: [
     ['check v2store /var/lib/etcd', 'check a stopped member before an upgrade from 3.5'],
     ['check v2store /var/lib/etcd --wal-dir /wal', 'check a member whose WAL is on a separate disk'],

@@ -8,6 +8,7 @@ import type { CtlCall, CtlCommand } from './command.ts';
 import { CtlError } from './exit.ts';
 import { lines } from './lines.ts';
 import { change, showRole } from './role.ts';
+import { MESSAGE_FORMATS } from './formats.ts';
 
 const INTERACTIVE = {
   kind: 'boolean',
@@ -42,6 +43,7 @@ export const AUTH_COMMANDS: readonly CtlCommand[] = [
     summary: 'Require clients to log in; the user root must exist',
     operands: { usage: '', min: 0, max: 0, problem: 'auth enable command does not accept any arguments' },
     flags: {},
+    formats: ['simple'],
     examples: [['auth enable', 'turn authentication on']],
     async run(call) {
       const client = await call.client();
@@ -61,6 +63,7 @@ export const AUTH_COMMANDS: readonly CtlCommand[] = [
     summary: 'Allow all requests without a login',
     operands: { usage: '', min: 0, max: 0, problem: 'auth disable command does not accept any arguments' },
     flags: {},
+    formats: ['simple'],
     examples: [['auth disable --user root', 'turn authentication off']],
     async run(call) {
       await call.request('AuthDisable', {});
@@ -72,6 +75,7 @@ export const AUTH_COMMANDS: readonly CtlCommand[] = [
     summary: 'Show whether authentication is enabled',
     operands: { usage: '', min: 0, max: 0, problem: 'auth status command does not accept any arguments' },
     flags: {},
+    formats: MESSAGE_FORMATS,
     examples: [['auth status', 'print the status and its revision']],
     async run(call) {
       const response = await call.request('AuthStatus', {});
@@ -131,6 +135,7 @@ export const AUTH_COMMANDS: readonly CtlCommand[] = [
       problem: 'user get command requires user name as its argument',
     },
     flags: { detail: { kind: 'boolean', text: 'Show the permissions of each role' } },
+    formats: MESSAGE_FORMATS,
     examples: [['user get app --detail', 'show what a user may access']],
     async run(call) {
       const { operands, flags, display } = call;
@@ -152,6 +157,7 @@ export const AUTH_COMMANDS: readonly CtlCommand[] = [
     summary: 'List the users',
     operands: { usage: '', min: 0, max: 0, problem: 'user list command requires no arguments' },
     flags: {},
+    formats: MESSAGE_FORMATS,
     examples: [['user list', 'print each user name']],
     async run(call) {
       const response = await call.request('UserList', {});

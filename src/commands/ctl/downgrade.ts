@@ -4,6 +4,7 @@ import { API } from '../../rpc/api.ts';
 import { defineCommand } from '../../ui/command.ts';
 import type { CtlCall, CtlCommand } from './command.ts';
 import { CtlError } from './exit.ts';
+import { MESSAGE_FORMATS } from './formats.ts';
 
 const VERSION_OPERAND = { usage: '<version>', min: 1, max: 1 };
 
@@ -28,6 +29,7 @@ export const DOWNGRADE_COMMANDS: readonly CtlCommand[] = [
     summary: 'Check that the cluster can be downgraded to a version',
     operands: VERSION_OPERAND,
     flags: {},
+    formats: MESSAGE_FORMATS,
     examples: [['downgrade validate 3.5', 'check a cluster of 3.6']],
     run: (call) => send(call, 'validate', readTargetVersion(call)),
   }),
@@ -36,6 +38,7 @@ export const DOWNGRADE_COMMANDS: readonly CtlCommand[] = [
     summary: 'Start a downgrade, after which the members can be replaced',
     operands: VERSION_OPERAND,
     flags: {},
+    formats: MESSAGE_FORMATS,
     examples: [['downgrade enable 3.5', 'prepare a cluster of 3.6 for members of 3.5']],
     run: (call) => send(call, 'enable', readTargetVersion(call)),
   }),
@@ -44,6 +47,7 @@ export const DOWNGRADE_COMMANDS: readonly CtlCommand[] = [
     summary: 'Cancel the current downgrade',
     operands: { usage: '', min: 0, max: 0 },
     flags: {},
+    formats: MESSAGE_FORMATS,
     examples: [['downgrade cancel', 'keep the version of the members']],
     run: (call) => send(call, 'cancel'),
   }),

@@ -14,6 +14,7 @@ import type { Display } from './display.ts';
 import { CTL_EXIT, CtlError, ctlErrorText } from './exit.ts';
 import { goStruct } from './go-json.ts';
 import { fieldLines, jsonLine, listViews, quoted } from './lines.ts';
+import { REPORT_FORMATS } from './formats.ts';
 
 const FLAGS = { cluster: { kind: 'boolean', text: 'Ask every member of the cluster' } } as const;
 
@@ -204,6 +205,7 @@ export const ENDPOINT_COMMANDS: readonly CtlCommand[] = [
     summary: 'Check that each endpoint has a quorum and no alarms',
     operands: { usage: '', min: 0, max: 0 },
     flags: FLAGS,
+    formats: REPORT_FORMATS,
     examples: [['endpoint health --cluster', 'check all members']],
     async run(call) {
       const client = await call.client({ defersLogin: true });
@@ -218,6 +220,7 @@ export const ENDPOINT_COMMANDS: readonly CtlCommand[] = [
     summary: 'Show the version, size and raft position of each endpoint',
     operands: { usage: '', min: 0, max: 0 },
     flags: FLAGS,
+    formats: REPORT_FORMATS,
     examples: [['endpoint status --cluster -w table', 'find the leader']],
     async run(call) {
       const { answers, errors } = await askEach(call, 'status', 'Status', {});
@@ -233,6 +236,7 @@ export const ENDPOINT_COMMANDS: readonly CtlCommand[] = [
       ...FLAGS,
       rev: { kind: 'integer', default: '0', text: 'Hash up to this revision; 0 means the newest' },
     },
+    formats: REPORT_FORMATS,
     examples: [['endpoint hashkv --cluster --rev 1200', 'compare the members at one revision']],
     async run(call) {
       const { answers, errors } = await askEach(call, 'hash', 'HashKV', { revision: BigInt(call.flags.rev) });

@@ -67,6 +67,11 @@ export const CTL_FLAGS = {
   help: GLOBAL_FLAGS.help,
 } as const satisfies Flags;
 
+/** The flags that have no effect on a command that connects to no server. */
+export const CLIENT_FLAG_NAMES = Object.keys(CTL_FLAGS).filter(
+  (name) => !['write-out', 'debug', 'help'].includes(name),
+);
+
 /** The flags that have no variable, because etcdctl has none. */
 export const OWN_CTL_FLAGS: readonly string[] = ['help', ...Object.keys(OPTIONAL_HOST_FLAGS)];
 

@@ -1,8 +1,10 @@
 /** Help and shell completion of `ctl`. */
 import { completeFlag, type CompletionRequest, printWords, wordsToParse } from '../../ui/completion.ts';
 import { describeCommand, describeFlags, exampleText, helpParser } from '../../ui/help.ts';
-import { flagText } from '../../ui/flags.ts';
+import { type Flags, flagText } from '../../ui/flags.ts';
+import { inheritedFlags } from '../../ui/global-flags.ts';
 import { writeOut } from '../../ui/output.ts';
+import { RESPONSE_FORMATS } from './formats.ts';
 import { CTL_FLAGS } from './global-flags.ts';
 import { commandsUnder, type CtlLine, findCtlCommand, wordsAfter } from './line.ts';
 import { CTL_COMMANDS, CTL_GROUPS } from './table.ts';
@@ -13,6 +15,11 @@ function listCtlWords(path: readonly string[]): [word: string, summary: string][
     const name = [...path, word].join(' ');
     return [word, CTL_COMMANDS.find((command) => command.name === name)?.summary ?? CTL_GROUPS[name]!];
   });
+}
+
+/** Returns the global flags that apply to a command. Most commands print one response. */
+function selectFlags(command: CtlLine['command']): Flags {
+  return inheritedFlags(CTL_FLAGS, command && { formats: RESPONSE_FORMATS, ...command });
 }
 
 /** Returns the help text of a command, a group or `ctl` itself. */
@@ -27,7 +34,11 @@ export async function ctlHelpText({ command, path }: CtlLine, program: string): 
     const examples = exampleText(commandsUnder(path, CTL_COMMANDS).slice(0, 3), program);
     footer = `${examples}\nRun ${words} <command> ${flagText('help')} for details on a command.\n`;
   }
-  describeFlags(help, CTL_FLAGS, 'Global flags (also as variables, such as ETCDCTL_DIAL_TIMEOUT):');
+  describeFlags(
+    help,
+    selectFlags(command),
+    'Global flags (also as variables, such as ETCDCTL_DIAL_TIMEOUT):',
+  );
   return `${await help.getHelp()}\n\n${footer}`;
 }
 
@@ -36,7 +47,7 @@ export function printCtlCompletions(request: CompletionRequest): void {
   const { words, current } = request;
   if (words.includes('--')) return writeOut('files\n');
   const { command, path, pendingFlag } = findCtlCommand(wordsToParse(request), CTL_COMMANDS, '');
-  if (completeFlag(request, { ...CTL_FLAGS, ...command?.flags }, pendingFlag)) return;
+  if (completeFlag(request, { ...selectFlags(command), ...command?.flags }, pendingFlag)) return;
   return printWords(
     command ? (command.operands.words ?? []).map((word) => [word]) : listCtlWords(path),
     current,

@@ -82,6 +82,7 @@ export const KV_COMMANDS: readonly CtlCommand[] = [
     flags: {
       physical: { kind: 'boolean', text: 'Wait until the old revisions are removed from the database' },
     },
+    formats: ['simple'],
     examples: [['compaction 1234 --physical', 'discard the revisions before 1234, and wait for it']],
     async run(call) {
       const revision = parseGoInt(call.operands[0]!, 10);

@@ -1,5 +1,5 @@
 /** Builds the output of `ctl` commands that print lines, fields and tables. */
-import { encodeString, quote } from '../../base/text/go-text.ts';
+import { encodeString, escapeControls, quote } from '../../base/text/go-text.ts';
 import { encodeJson } from '../../ui/print/json.ts';
 import { plainText, type ReportEntry, type ReportValue } from '../../ui/report-entry.ts';
 import { printSimple } from '../../ui/print/simple.ts';
@@ -7,12 +7,12 @@ import { TextTable } from '../../ui/print/table.ts';
 import { TOOLS_VERSION } from '../../ui/style.ts';
 import type { Views } from './display.ts';
 
-/** Joins lines. Bytes that `decodeString` preserved are restored. */
+/** Joins lines, and escapes their control characters after the indentation. Bytes that `decodeString` preserved are restored. */
 export function lines(...texts: readonly (string | readonly string[])[]): Uint8Array {
   return encodeString(
     texts
       .flat()
-      .map((text) => `${text}\n`)
+      .map((text) => `${text.replace(/[^\t].*/s, escapeControls)}\n`)
       .join(''),
   );
 }

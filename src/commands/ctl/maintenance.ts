@@ -15,6 +15,7 @@ import type { Display } from './display.ts';
 import { assertUtf8 } from './exact-arguments.ts';
 import { CtlError } from './exit.ts';
 import { fieldLines, lines } from './lines.ts';
+import { CLIENT_FLAG_NAMES } from './global-flags.ts';
 
 function showAlarms(display: Display, response: ResponseOf<'Alarm'>): void {
   const alarmName = (alarm: number): string | number => ALARM_NAMES[alarm] ?? alarm;
@@ -95,6 +96,7 @@ export const MAINTENANCE_COMMANDS: readonly CtlCommand[] = [
     summary: 'Save a verified backup of one member',
     operands: { usage: '<file>', min: 1, max: 1, problem: 'snapshot save expects one argument <filename>' },
     flags: {},
+    formats: ['simple'],
     examples: [['snapshot save backup.db', 'save a backup']],
     async run(call) {
       const { withOutputs } = await import('../../ui/output-names.ts');
@@ -108,6 +110,8 @@ export const MAINTENANCE_COMMANDS: readonly CtlCommand[] = [
     summary: 'Print the version of etcdctl that these commands match',
     operands: { usage: '', min: 0, max: 0 },
     flags: {},
+    formats: ['simple'],
+    unusedFlags: CLIENT_FLAG_NAMES,
     examples: [['version', 'print the versions of etcdctl and of the API']],
     run: async () =>
       writeOut(`etcdctl version: ${TRAITS[TOOLS_VERSION].release}\nAPI version: ${TOOLS_VERSION}\n`),

@@ -10,6 +10,7 @@ import type { Display } from './display.ts';
 import { CtlError } from './exit.ts';
 import { fieldLines, jsonLine, lines, listViews, quoted } from './lines.ts';
 import { parseGoInt } from './words.ts';
+import { MESSAGE_FORMATS, RESPONSE_FORMATS } from './formats.ts';
 
 const MEMBER = { usage: '<member>', min: 1, max: 1, problem: 'member ID is not provided' };
 const PEER_URLS = { kind: 'text', text: 'Peer URLs of the member, separated by commas' } as const;
@@ -118,6 +119,7 @@ export const MEMBER_COMMANDS: readonly CtlCommand[] = [
     summary: 'Add a member, and print the settings for its first start',
     operands: { usage: '<name>', min: 1, max: Infinity, problem: 'member name not provided' },
     flags: { 'peer-urls': PEER_URLS, learner: { kind: 'boolean', text: 'Add the member without a vote' } },
+    formats: MESSAGE_FORMATS,
     examples: [['member add m4 --peer-urls https://10.0.0.4:2380 --learner', 'announce a new member']],
     async run(call) {
       const { operands, flags, display } = call;
@@ -138,6 +140,7 @@ export const MEMBER_COMMANDS: readonly CtlCommand[] = [
     summary: 'Remove a member',
     operands: MEMBER,
     flags: {},
+    formats: MESSAGE_FORMATS,
     examples: [['member remove 8e9e05c52164694d', 'remove a failed member']],
     async run(call) {
       const { operands, display } = call;
@@ -150,6 +153,7 @@ export const MEMBER_COMMANDS: readonly CtlCommand[] = [
     summary: 'Change the peer URLs of a member',
     operands: MEMBER,
     flags: { 'peer-urls': PEER_URLS },
+    formats: MESSAGE_FORMATS,
     examples: [['member update 8e9e05c52164694d --peer-urls https://10.0.0.5:2380', 'record a new address']],
     async run(call) {
       const { operands, flags, display } = call;
@@ -162,6 +166,7 @@ export const MEMBER_COMMANDS: readonly CtlCommand[] = [
     summary: 'Give a learner a vote',
     operands: MEMBER,
     flags: {},
+    formats: MESSAGE_FORMATS,
     examples: [['member promote 8e9e05c52164694d', 'promote a learner that has caught up']],
     async run(call) {
       const { operands, display } = call;
@@ -181,6 +186,7 @@ export const MEMBER_COMMANDS: readonly CtlCommand[] = [
         text: 'Read linearizably (l), or without a quorum (s)',
       },
     },
+    formats: [...RESPONSE_FORMATS, 'table'],
     examples: [['member list --consistency s -w table', 'list the members without a quorum']],
     async run(call) {
       const { consistency } = call.flags;
@@ -194,6 +200,7 @@ export const MEMBER_COMMANDS: readonly CtlCommand[] = [
     summary: 'Make another member the leader',
     operands: { usage: '<member>', min: 1, max: 1, problem: 'move-leader command needs 1 argument' },
     flags: {},
+    formats: MESSAGE_FORMATS,
     examples: [['move-leader 8e9e05c52164694d', 'move the leadership before maintenance']],
     async run(call) {
       const { operands, display } = call;

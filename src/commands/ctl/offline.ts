@@ -4,6 +4,8 @@ import { SHARED_FLAGS } from '../../ui/shared-flags.ts';
 import { defineCommand } from '../../ui/command.ts';
 import type { CtlCall, CtlCommand } from './command.ts';
 import { assertUtf8 } from './exact-arguments.ts';
+import { REPORT_FORMATS } from './formats.ts';
+import { CLIENT_FLAG_NAMES } from './global-flags.ts';
 
 /** The flags of etcdctl 3.5. They are passed on as text, and `snapshot restore` checks their values. */
 const RESTORE_FLAGS = {
@@ -45,6 +47,8 @@ export const OFFLINE_COMMANDS: readonly CtlCommand[] = [
     summary: 'Print hash, revision, key count and size of a backup, as etcdctl 3.5 does',
     operands: { usage: '<file>', min: 1, max: 1 },
     flags: {},
+    formats: REPORT_FORMATS,
+    unusedFlags: CLIENT_FLAG_NAMES,
     examples: [['snapshot status backup.db -w table', 'summarize a backup']],
     run: (call) => runAsEtcdutl(call, 'snapshot status', { 'write-out': call.flags['write-out'] }),
   }),
@@ -53,6 +57,8 @@ export const OFFLINE_COMMANDS: readonly CtlCommand[] = [
     summary: 'Restore a backup to a data directory, as etcdctl 3.5 does',
     operands: { usage: '<file>', min: 1, max: 1 },
     flags: RESTORE_FLAGS,
+    formats: ['simple'],
+    unusedFlags: CLIENT_FLAG_NAMES,
     examples: [['snapshot restore backup.db --data-dir new.etcd', 'restore one member on localhost']],
     run(call) {
       const given = Object.fromEntries([...call.given].filter(([name]) => name in RESTORE_FLAGS));

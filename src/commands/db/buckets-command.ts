@@ -1,4 +1,4 @@
-/** The `db buckets` command; the output matches `bbolt buckets`. */
+/** The `db buckets` command; the output matches `bbolt buckets`, except that an unprintable name is in hex. */
 import type { Bucket } from '../../format/bolt/file.ts';
 import { defineListing } from '../../ui/operation.ts';
 import { formatText } from './byte-format.ts';
@@ -25,7 +25,8 @@ export const dbBucketsCommand = defineListing({
   ],
   skipsDamage: true,
   load: async () => (await import('./buckets.ts')).listBuckets,
-  printer: (call) => openRows<Bucket>(call, { text: ({ name }) => [name, '\n'], item: toItem }),
+  printer: (call) =>
+    openRows<Bucket>(call, { text: ({ name }) => [formatText(name, 'auto'), '\n'], item: toItem }),
   toItem,
 });
 

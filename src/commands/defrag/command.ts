@@ -23,6 +23,7 @@ export const defragCommand = defineOperation({
   ],
   operands: { usage: '<file|dir>', min: 0, max: 1, flags: ['data-dir'], upstream: 'ignore' },
   flags: FLAGS,
+  isInEtcdutl: true,
   examples: [
     ['defrag /var/lib/etcd', 'defragment a stopped member'],
     ['defrag backup.db -o small.db', 'defragment a backup and append a new SHA-256'],

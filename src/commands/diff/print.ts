@@ -115,7 +115,7 @@ class DiffText implements DiffForm {
     const leases = differs.includes('lease')
       ? ` (lease ${leaseText(toLeaseId(before!.lease))} → ${leaseText(toLeaseId(after!.lease))})`
       : '';
-    const line = this.#paint(COLOURS[change], `${SIGNS[change]} ${keyText(key)}`);
+    const line = this.#paint(COLOURS[change], `${SIGNS[change]} ${escapeControls(keyText(key))}`);
     return writeBuffered(`${line}${leases}\n${valueChangeText(values ?? [], this.#paint, INDENT)}`);
   }
 
@@ -131,7 +131,7 @@ class DiffText implements DiffForm {
       const numbers = cells(row).map((cell, column) =>
         this.#paint(COLOURS[columns[column]!], cell.padStart(widths[column]!)),
       );
-      writeBuffered(`${[...numbers, row.name].join(GAP)}\n`);
+      writeBuffered(`${[...numbers, escapeControls(row.name)].join(GAP)}\n`);
     }
   }
 

@@ -22,6 +22,7 @@ export const doctorCommand = defineOperation({
   ],
   operands: { usage: '', min: 0, max: 0, upstream: 'own' },
   flags: FLAGS,
+  unusedFlags: ['identity'],
   examples: [
     ['doctor', 'check the etcd of this host'],
     ['doctor --compare', 'also compare the contents of the members'],

@@ -12,6 +12,7 @@ export const hashkvCommand = defineOperation({
     rev: { kind: 'integer', min: 0, default: '0', text: 'Hash up to this revision; 0 is the latest' },
     backups: SHARED_FLAGS.backups,
   },
+  isInEtcdutl: true,
   examples: [
     ['hashkv backup.db', 'hash a backup at its latest revision'],
     ['hashkv backup.db --rev 1200 -w json', 'hash it at revision 1200, to compare it with a lagging member'],

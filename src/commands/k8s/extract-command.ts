@@ -1,4 +1,5 @@
 /** The `k8s extract` command. */
+import { escapeControls } from '../../base/text/go-text.ts';
 import { plural } from '../../base/text/humanize.ts';
 import type { CommandCall } from '../../ui/command.ts';
 import { type Flags, flagText } from '../../ui/flags.ts';
@@ -92,8 +93,10 @@ function extractText(result: K8sExtractResult, { flags }: CommandCall<typeof FLA
   const { verdict, output, revision, fileCount, leftOut, unreadable, definitions, keptVolumes, referrers } =
     result;
   const { deleted: isOnlyDeleted, 'missing-from': missingFrom } = flags;
-  const written = fileCount === 0 ? 'no manifests' : `${plural(fileCount, 'manifest')} in ${output}`;
-  const filter = missingFrom === undefined ? '' : `, of the objects that ${missingFrom} lacks`;
+  const written =
+    fileCount === 0 ? 'no manifests' : `${plural(fileCount, 'manifest')} in ${escapeControls(output)}`;
+  const filter =
+    missingFrom === undefined ? '' : `, of the objects that ${escapeControls(missingFrom)} lacks`;
   const point = `${isOnlyDeleted ? 'deleted after' : 'as of'} revision ${revision}`;
   let text = `${verdict === 'partial' ? 'PARTIAL: ' : ''}${written}, ${point}${filter}\n`;
   for (const { key, reason } of unreadable) text += labeledLine('unreadable', `${key}: ${reason}`);

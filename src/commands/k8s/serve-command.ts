@@ -30,6 +30,7 @@ const DEFINITION = {
   ],
   operands: { usage: '<file|dir> [-- command…]', min: 1, max: Infinity, upstream: 'own' },
   flags: FLAGS,
+  formats: [],
   examples: [
     ['k8s serve backup.db -- kubectl describe pod web-1', 'describe a pod in a backup'],
     ['k8s serve backup.db -- helm list -A', 'list the releases of Helm'],

@@ -1,4 +1,5 @@
 /** The text of the preview and the result of `kv restore`. */
+import { escapeControls } from '../../base/text/go-text.ts';
 import { showBytes } from '../../base/bytes/order.ts';
 import { plural } from '../../base/text/humanize.ts';
 import { argument, sh, type ShellText } from '../../base/text/shell.ts';
@@ -97,7 +98,7 @@ export function outcomeText(result: KvRestoreResult, guard: KvRestoreOptions['if
     result.createCount + result.overwriteCount + result.keepCount + result.conflictCount + result.sameCount;
   let text =
     writtenCount > 0
-      ? `wrote ${plural(writtenCount, 'key')}, up to revision ${revision}; the record is ${record}\n`
+      ? `wrote ${plural(writtenCount, 'key')}, up to revision ${revision}; the record is ${escapeControls(String(record))}\n`
       : 'no key was written\n';
   const keptCount = keyCount - equalCount - changedCount - missed.length;
   const parts = [`${equalCount} equal`];

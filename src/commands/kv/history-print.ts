@@ -1,4 +1,5 @@
 /** Prints the history of keys: one line per version, marked as in a diff. */
+import { escapeControls } from '../../base/text/go-text.ts';
 import type { CommandCall } from '../../ui/command.ts';
 import type { ItemPrinter } from '../../ui/operation.ts';
 import { writeBuffered, writeError } from '../../ui/output.ts';
@@ -39,7 +40,7 @@ export function openHistory(
 function eventText(event: HistoryEvent, paint: Terminal['paint']): string {
   const change = CHANGES[event.operation];
   const revision = String(event.revision).padStart(REVISION_WIDTH);
-  const key = paint(COLOURS[change], `${SIGNS[change]} ${event.key}`);
+  const key = paint(COLOURS[change], `${SIGNS[change]} ${escapeControls(event.key)}`);
   const values = valueChangeText(event.values ?? [], paint, INDENT);
   return `${revision} ${key}${paint('dim', detailText(event))}\n${values}`;
 }

@@ -25,6 +25,7 @@ export const memberReplaceCommand = defineOperation({
   ],
   operands: { usage: '', min: 0, max: 0, upstream: 'own' },
   flags: FLAGS,
+  unusedFlags: ['identity'],
   examples: [
     ['member replace', 'show the plan, ask, and replace the member'],
     ['member replace --dry-run', 'only check the conditions'],

@@ -13,6 +13,7 @@ export const memberStartCommand = defineOperation({
   ],
   operands: { usage: '', min: 0, max: 0, upstream: 'own' },
   flags: PLAN_FLAGS,
+  unusedFlags: ['identity'],
   examples: [['member start', 'check the data, ask, and start the member']],
   callbacks: ['onPlan', 'onConfirm', 'onStep'],
   load: async () => (await import('./control.ts')).memberStart,

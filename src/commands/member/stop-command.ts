@@ -20,6 +20,7 @@ export const memberStopCommand = defineOperation({
       text: 'Check that the rescue in this restored directory lacks no write of this member',
     },
   },
+  unusedFlags: ['identity'],
   examples: [['member stop', 'show the plan, ask, and stop the member']],
   callbacks: ['onPlan', 'onConfirm', 'onStep'],
   load: async () => (await import('./control.ts')).memberStop,

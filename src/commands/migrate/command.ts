@@ -34,6 +34,7 @@ export const migrateCommand = defineOperation({
   ],
   operands: { usage: '<dir>', min: 0, max: 1, flags: ['data-dir'], upstream: 'ignore' },
   flags: FLAGS,
+  isInEtcdutl: true,
   examples: [
     ['migrate /var/lib/etcd --target-version 3.6', 'migrate a stopped member'],
     [

@@ -96,6 +96,7 @@ export const restoreCommand = defineOperation({
   flags: FLAGS,
   ignoresConnection: true,
   isHashed: true,
+  isInEtcdutl: true,
   examples: [
     ['snapshot restore backup.db --all-members out', 'restore every member that the backup lists'],
     [

@@ -7,6 +7,7 @@ import { writeOut } from '../../ui/output.ts';
 import { wrapped } from '../../ui/print/text.ts';
 import { step } from '../../base/text/step.ts';
 import { sh } from '../../base/text/shell.ts';
+import { WORK_FLAG_NAMES } from '../../ui/shared-flags.ts';
 
 /** JSON array with the file name and the Markdown of each runbook. Only the bundle defines it. */
 declare const EMBEDDED_RUNBOOKS: string | undefined;
@@ -52,6 +53,8 @@ export const runbook = defineCommand({
     upstream: 'cobra',
   },
   flags: {},
+  formats: ['simple', 'json'],
+  unusedFlags: WORK_FLAG_NAMES,
   examples: [
     ['runbook', 'list the runbooks'],
     ['runbook quorum-lost', 'print the steps for a cluster that has lost most of its members'],

@@ -1,4 +1,5 @@
 /** The text of `snapshot save`. */
+import { escapeControls } from '../../base/text/go-text.ts';
 import { humanizeBytes, plural } from '../../base/text/humanize.ts';
 import { describeAssumption } from '../../recovery/recover-summary.ts';
 import { labeledLine as line, tookLine, wrapped } from '../../ui/print/text.ts';
@@ -23,7 +24,7 @@ function serverLines({
   warnings,
 }: SaveResult): string {
   return (
-    `saved ${endpoint} as ${output}\n` +
+    `${escapeControls(`saved ${endpoint} as ${output}`)}\n` +
     warnings.map((warning) => line('warning', warning)).join('') +
     line('server', storageVersion === null ? 'version not reported' : `storage version ${storageVersion}`) +
     line(

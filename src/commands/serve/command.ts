@@ -20,6 +20,7 @@ export const serveCommand = defineCommand({
   operands: { usage: '[backup]', min: 0, max: 1, flags: ['snapshot'], upstream: 'own' },
   flags: SERVE_FLAGS,
   hasGoFlags: true,
+  formats: [],
   examples: [
     ['serve --data-dir /var/lib/etcd', 'run one member on localhost:2379'],
     ['serve backup.db', 'browse a backup with etcdctl'],

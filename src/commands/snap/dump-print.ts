@@ -1,4 +1,5 @@
 /** Formats a raft snapshot. */
+import { escapeControls } from '../../base/text/go-text.ts';
 import { humanizeBytes } from '../../base/text/humanize.ts';
 import { dataLine, labeledLine as line } from '../../ui/print/text.ts';
 import type { ReportEntry } from '../../ui/report-entry.ts';
@@ -9,7 +10,7 @@ export function snapText(result: SnapDumpResult): string {
   const { voters, learners, votersOutgoing: outgoing, learnersNext: next } = confState;
   const sets = Object.entries({ voters, learners, outgoing, next }).filter(([, ids]) => ids.length > 0);
   return [
-    `${path}\n`,
+    `${escapeControls(path)}\n`,
     line('snapshot', `entry ${index} of term ${term}`),
     line('file', `${humanizeBytes(sizeBytes)}, CRC-32C 0x${crc.toString(16).padStart(8, '0')}`),
     ...sets.map(([label, ids]) => line(label, ids.join(', '))),

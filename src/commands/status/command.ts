@@ -20,6 +20,7 @@ export const statusCommand = defineOperation({
   flags: {},
   ignoresConnection: true,
   isHashed: true,
+  isInEtcdutl: true,
   examples: [
     ['snapshot status backup.db', 'summarize a backup'],
     ['snapshot status backup.db -w json', 'print JSON, with sizes in bytes'],

@@ -1,4 +1,5 @@
 /** The `wal dump` command. */
+import { escapeControls } from '../../base/text/go-text.ts';
 import { sh } from '../../base/text/shell.ts';
 import { onDispose } from '../../base/closing.ts';
 import { UsageError } from '../../errors.ts';
@@ -166,7 +167,9 @@ function openJsonPrinter(isList: boolean): ItemPrinter<DumpedRecord> {
   return {
     add(dumped) {
       if (isList) writeBuffered(count++ === 0 ? '[' : ',');
-      writeJsonRecord(dumped, writeBuffered);
+      writeJsonRecord(dumped, (part) =>
+        writeBuffered(typeof part === 'string' ? escapeControls(part) : part),
+      );
       return writeBuffered('\n');
     },
     end() {

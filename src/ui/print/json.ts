@@ -1,4 +1,5 @@
-/** Encodes JSON on one line, byte for byte as Go's `encoding/json` does. */
+/** Encodes JSON on one line, as Go's `encoding/json` does. Unlike Go, it escapes every character that controls a terminal. */
+import { escapeControls } from '../../base/text/go-text.ts';
 import { toDocument, type Report, type ReportValue } from '../report-entry.ts';
 
 /** Spacing after commas and colons: none in `encoding/json`, one space in zap's console encoder. */
@@ -35,10 +36,10 @@ export function encodeJson(value: ReportValue, spacing: JsonSpacing = {}): strin
   return `{${fields.join(comma)}}`;
 }
 
-/** Encodes a string. `encoding/json` escapes HTML characters, U+2028 and U+2029; zap does not. */
+/** Encodes a string. `encoding/json` escapes HTML characters; zap does not. */
 function encodeString(text: string, escapesHtml: boolean): string {
-  const json = JSON.stringify(text.replace(/\p{Surrogate}/gu, '\ufffd'));
-  return escapesHtml ? json.replace(/[<>&\u2028\u2029]/g, unicodeEscape) : json;
+  const json = escapeControls(JSON.stringify(text.replace(/\p{Surrogate}/gu, '\ufffd')));
+  return escapesHtml ? json.replace(/[<>&]/g, unicodeEscape) : json;
 }
 
 function unicodeEscape(character: string): string {

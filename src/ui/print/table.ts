@@ -108,7 +108,7 @@ export function measure(
   width: number | undefined,
 ): { headings: string[]; widths: number[] } {
   const columns = (first[0] ?? []).filter((item) => item.column !== undefined);
-  const headings = columns.map((item) => item.column!.toUpperCase());
+  const headings = columns.map((item) => escapeControls(item.column!.toUpperCase()));
   const rows = first.map(tableCells);
   const widths = headings.map((heading, column) =>
     rows.reduce((most, row) => Math.max(most, displayWidth(row[column] ?? '')), displayWidth(heading)),

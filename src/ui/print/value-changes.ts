@@ -1,4 +1,5 @@
 /** Formats the differences between two values. */
+import { escapeControls } from '../../base/text/go-text.ts';
 import type { ValueChange } from '../../inspect/value-diff/values.ts';
 import type { Colour, Terminal } from '../terminal.ts';
 import { encodeJson } from './json.ts';
@@ -19,8 +20,6 @@ export const leaseText = (leaseId: string | null): string => leaseId?.padStart(1
 const SHOWN_MAX = 160;
 /** Length of the common text shown before the first difference of two long values. */
 const SHARED_SHOWN = 20;
-// oxlint-disable-next-line no-control-regex
-const HIDDEN = /[\0-\x08\x0a-\x1f\x7f-\x9f\u061c\u200e\u200f\u2028-\u202e\u2066-\u2069]/g;
 
 /** Formats changes as lines such as `~ spec.replicas: 2 → 3`, and text changes as `diff -u` hunks. */
 export function valueChangeText(changes: readonly ValueChange[], paint: Paint, indent: string): string {
@@ -42,9 +41,11 @@ function formatChange(change: ValueChange, paint: Paint): string[] {
       `${sign('changed', paint)} ${beforeSize} → ${afterSize} bytes, which differ from byte ${firstDifference} on`,
     ];
   }
-  const name = change.path === '' ? '' : `${visible(change.path)}: `;
+  const name = change.path === '' ? '' : `${escapeControls(change.path)}: `;
   if ('lines' in change) {
-    const lines = change.lines.map((line) => paintLine(visible(line), paint));
+    const lines = change.lines.map((line) =>
+      paintLine(line.split('\t').map(escapeControls).join('\t'), paint),
+    );
     return change.path === ''
       ? lines
       : [`${sign('changed', paint)} ${name.trimEnd()}`, ...lines.map((line) => `  ${line}`)];
@@ -65,12 +66,7 @@ function paintLine(line: string, paint: Paint): string {
   return colour ? paint(colour, line) : line;
 }
 
-const formatValue = (value: ReportValue): string => visible(encodeJson(value, { isSpaced: true }));
-
-/** Escapes control characters and invisible characters. */
-function visible(text: string): string {
-  return text.replace(HIDDEN, (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`);
-}
+const formatValue = (value: ReportValue): string => escapeControls(encodeJson(value, { isSpaced: true }));
 
 function cut(text: string, from = 0): string {
   const rest = text.length - from - SHOWN_MAX;
