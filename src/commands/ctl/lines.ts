@@ -7,12 +7,16 @@ import { TextTable } from '../../ui/print/table.ts';
 import { TOOLS_VERSION } from '../../ui/style.ts';
 import type { Views } from './display.ts';
 
-/** Joins lines, and escapes their control characters after the indentation. Bytes that `decodeString` preserved are restored. */
+/** The parts of a line that are escaped: all but its indentation and NUL, which is the lowest key and which a terminal ignores. */
+// oxlint-disable-next-line no-control-regex
+const ESCAPED = /[^\t\0][^\0]*/g;
+
+/** Joins lines, and escapes their control characters. Bytes that `decodeString` preserved are restored. */
 export function lines(...texts: readonly (string | readonly string[])[]): Uint8Array {
   return encodeString(
     texts
       .flat()
-      .map((text) => `${text.replace(/[^\t].*/s, escapeControls)}\n`)
+      .map((text) => `${text.replace(ESCAPED, escapeControls)}\n`)
       .join(''),
   );
 }
