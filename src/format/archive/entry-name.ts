@@ -12,15 +12,15 @@ const DRIVE = /^[A-Za-z]:/;
 
 /** Checks of a name, in the order in which they run. */
 const PROBLEMS: ReadonlyArray<[is: (name: string) => boolean, problem: string]> = [
-  [(name) => name.length > NAME_LENGTH_MAX, 'its name is too long'],
-  [(name) => name.split('/').length > DEPTH_MAX, 'its path is too deep'],
+  [(name) => name.length > NAME_LENGTH_MAX, `its name is too long, above ${NAME_LENGTH_MAX} characters`],
+  [(name) => name.split('/').length > DEPTH_MAX, `its path is too deep, above ${DEPTH_MAX} levels`],
   [(name) => CONTROL.test(name), 'its name has control characters'],
   [(name) => name.includes('\\'), 'its name has a backslash, which is a separator on some systems'],
   [(name) => DRIVE.test(name), 'its path names a drive'],
   [(name) => name.split('/').includes('..'), 'its path leads out of the archive'],
   [
     (name) => name.split('/').some((segment) => Buffer.byteLength(segment) > SEGMENT_BYTES_MAX),
-    'its name is too long',
+    `its name is too long, above ${SEGMENT_BYTES_MAX} bytes in one part`,
   ],
 ];
 
