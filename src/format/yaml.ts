@@ -8,6 +8,7 @@ import {
   Lexer,
   parse,
   parseDocument,
+  Parser,
   type Scalar,
   visit,
   type ScalarTag,
@@ -15,6 +16,7 @@ import {
   type Tags,
   type YAMLError,
 } from 'yaml';
+import { withCommas } from '../base/text/humanize.ts';
 import { canIndent } from './proto/json-indentation.ts';
 import { type JsonObject, type JsonValue, stringifyJson } from './proto/json-ids.ts';
 
@@ -112,6 +114,25 @@ function findLeadingTab(text: string): number | undefined {
   return undefined;
 }
 
+/** The library needs about a kilobyte of memory for each token. A line such as `a: b` has five. */
+const TOKENS_MAX = 300_000;
+/** The library is recursive, and V8 aborts if it compiles a regular expression on a full stack. */
+const DEPTH_MAX = 100;
+
+/** Returns the limit that a text exceeds, if there is one. */
+function describeExcess(text: string): string | undefined {
+  const parser = new Parser();
+  let count = 0;
+  for (const source of new Lexer().lex(text)) {
+    Array.from(parser.next(source));
+    if (!MARKERS.includes(source)) count++;
+    if (count > TOKENS_MAX) return `it has more than the limit of ${withCommas(TOKENS_MAX)} tokens of YAML`;
+    if (parser.stack.filter(CST.isCollection).length > DEPTH_MAX)
+      return `it is nested deeper than the limit of ${DEPTH_MAX} levels`;
+  }
+  return undefined;
+}
+
 /** The value of a file, or why it has none. `fault` quotes nothing, because the file can hold secrets. */
 type YamlResult = { value: unknown; fault?: undefined } | { value?: undefined; fault: string };
 
@@ -137,6 +158,8 @@ export function parseGoYaml(file: string): YamlResult {
   const original = firstDocumentOf(file.replaceAll(/\r\n?/g, '\n'));
   const control = original.search(CONTROL_CHARACTER);
   if (control >= 0) return faultAt(original, control, ': it has a control character');
+  const excess = describeExcess(original);
+  if (excess !== undefined) return { fault: excess };
   const text = withMissingSpaces(original);
   const tab = findLeadingTab(text);
   if (tab !== undefined) return faultAt(text, tab, ': it starts with a tab');
@@ -145,8 +168,12 @@ export function parseGoYaml(file: string): YamlResult {
   return result.fault === undefined ? result : tryParse(original);
 }
 
-/** Parses a stored value. Returns undefined if a tree would hide a part of it, such as a duplicate key. Throws for an alias. */
+/**
+ * Parses a stored value. Returns undefined if it is too large, or if a tree would hide a part of it, such as a duplicate key.
+ * Throws for an alias.
+ */
 export function parseYamlValue(text: string, revive: (value: unknown) => unknown): unknown {
+  if (describeExcess(text) !== undefined) return undefined;
   // The library compares each key with all others, and copies the line of each error.
   const options = { uniqueKeys: false, prettyErrors: false, stringKeys: true, intAsBigInt: true } as const;
   const document = parseDocument(text, { ...options, logLevel: 'error' });
@@ -196,13 +223,7 @@ function toFlowStyle(value: string | JsonObject): string {
 
 /** Like {@link toYaml}, with the library alone. It takes ten times as long. */
 export function toYamlByLibrary(object: JsonObject): string {
-  try {
-    return stringify(object, WRITE_OPTIONS);
-  } catch (error) {
-    if (!(error instanceof RangeError)) throw error;
-    // The library overflows the stack at several hundred levels, which a custom resource may have.
-    return `${toFlowStyle(object)}\n`;
-  }
+  return stringify(object, WRITE_OPTIONS);
 }
 
 /** A text in which no character has a meaning in YAML. Only the text as a whole can have one, such as `true`. */
@@ -210,7 +231,6 @@ const SIMPLE_TEXT = /^[\w/](?:[\w./=@+,()-]| (?=[\w(/])|:(?=[\w/]))*$/;
 const SIMPLE_LENGTH_MAX = 1 << 16;
 /** A key whose form depends on its place: a marker of documents, or one that may be too long for a line. */
 const IRREGULAR_KEY = /^(?:%|---|\.\.\.)|^.{150}|[\n\r\u2028\u2029]/;
-const DEPTH_MAX = 100;
 const KNOWN_COUNT_MAX = 4096;
 const KNOWN_LENGTH_MAX = 256;
 
@@ -257,7 +277,6 @@ class BlockWriter {
 
   /** Appends a map or a list that has items. Its first line begins with `start`, and the others with `margin`. */
   collection(value: JsonObject | JsonValue[], start: string, margin: string): void {
-    this.isIrregular ||= margin.length > 2 * DEPTH_MAX;
     if (this.isIrregular) return;
     let lead = start;
     if (Array.isArray(value))

@@ -39,6 +39,16 @@ test('gives no tree for a stored value with a duplicate key, or with a collectio
     assert.equal(read(text), undefined, text);
 });
 
+test('reads 100 levels, and names the limit beyond them', () => {
+  for (const nest of [
+    (depth: number) => `${'- '.repeat(depth)}1`,
+    (depth: number) => `${'['.repeat(depth)}1${']'.repeat(depth)}`,
+  ]) {
+    assert.equal(parseGoYaml(nest(100)).fault, undefined);
+    assert.equal(parseGoYaml(nest(101)).fault, 'it is nested deeper than the limit of 100 levels');
+  }
+});
+
 test('writes manifests from which YAML 1.1 and 1.2 read the same values', () => {
   for (const object of manifestSamples(200)) {
     const text = toYaml(object);

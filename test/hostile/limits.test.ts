@@ -93,6 +93,19 @@ const LIMITS: Record<string, Case> = {
     launcher: `echo ${'x'.repeat(73)} |`,
     runs: { 'edit b.db -o c.db --password root': /73 bytes, expected 1 to 72/ },
   },
+  'YAML that is read': {
+    write(directory) {
+      const deep = (version: number): string => `${'- '.repeat(400_000)}${version}`;
+      versions('x', deep)(directory);
+      writeFileSync(join(directory, 'deep'), deep(1));
+      writeFileSync(join(directory, 'long'), `a: ${digits(1, 5_000_000)}`);
+    },
+    runs: {
+      [DIFF]: /1" → .*2"/,
+      'verify b.db --encryption-config deep': /limit of 100 levels/,
+      'verify b.db --encryption-config long': /limit of 300,000 tokens/,
+    },
+  },
   'nesting of a JSON object': {
     write: versions(WIDGET_KEY, (version) => widgetJson(nestedJson(9999, String(version)))),
     runs: {
@@ -209,7 +222,7 @@ const LIMITS: Record<string, Case> = {
   },
 };
 
-/** Inputs below the limits, for which a search of a list for each of its items takes minutes. */
+/** Further inputs that exceed the caps if the work is out of proportion to their size. */
 const LARGE: Record<string, Case> = {
   'many deleted namespaces': {
     write: backup(() => {

@@ -5,13 +5,15 @@ import type { JsonValue } from './json-ids.ts';
 const LEVELS_RATIO_MAX = 4;
 /** Levels that any value may have in all its lines. */
 const FREE_LEVELS = 4096;
+/** The YAML library overflows the stack at several hundred levels. */
+const DEPTH_MAX = 100;
 
 /** Returns whether the indentation of all lines is in proportion to the content. */
 export function canIndent(root: JsonValue): boolean {
   let levelCount = 0;
   let length = 0;
   const measure = (value: JsonValue | undefined, depth: number): void => {
-    levelCount += depth;
+    levelCount += depth > DEPTH_MAX ? Infinity : depth;
     length += 2;
     if (typeof value === 'string') {
       length += value.length;

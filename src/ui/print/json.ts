@@ -1,5 +1,6 @@
 /** Encodes JSON on one line, as Go's `encoding/json` does. Unlike Go, it escapes every character that controls a terminal. */
 import { escapeControls } from '../../base/text/go-text.ts';
+import { concatenate } from '../../base/text/concatenate.ts';
 import { toDocument, type Report, type ReportValue } from '../report-entry.ts';
 
 /** Spacing after commas and colons: none in `encoding/json`, one space in zap's console encoder. */
@@ -25,7 +26,8 @@ export function encodeJson(value: ReportValue, spacing: JsonSpacing = {}): strin
 
   const comma = spacing.isSpaced ? ', ' : ',';
   if (Array.isArray(value)) {
-    return `[${value.map((item: ReportValue) => encodeJson(item, spacing)).join(comma)}]`;
+    const items = value.map((item: ReportValue) => encodeJson(item, spacing));
+    return `[${concatenate(items, comma)}]`;
   }
   const colon = spacing.isSpaced ? ': ' : ':';
   const fields: string[] = [];
@@ -33,7 +35,7 @@ export function encodeJson(value: ReportValue, spacing: JsonSpacing = {}): strin
     if (item === undefined) continue;
     fields.push(`${encodeString(key, !spacing.isSpaced)}${colon}${encodeJson(item as ReportValue, spacing)}`);
   }
-  return `{${fields.join(comma)}}`;
+  return `{${concatenate(fields, comma)}}`;
 }
 
 /** Encodes a string. `encoding/json` escapes HTML characters; zap does not. */
