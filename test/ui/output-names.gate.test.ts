@@ -27,7 +27,8 @@ const commands = (await loadCommands()).filter(({ name }) => name !== 'serve');
 /** Flags with a free value that does not name an output. Any other such flag must define `writes`. */
 const NOT_OUTPUTS = new Set([
   ...Object.keys(CONNECTION_FLAGS),
-  ...`bump-revision compact config-file copy-from data-dir delete delete-prefix encrypt-to encryption-config etcd
+  ...`backups source sse-kms-key-id
+    bump-revision compact config-file copy-from data-dir delete delete-prefix encrypt-to encryption-config etcd
     exclude facts gone initial-advertise-peer-urls initial-cluster initial-cluster-token learner name namespace old-data-dir owner
     include installation missing-from peer restored root registry-prefix selector shard since source-wal-dir start-snap stream-decoder to-command under until wal-dir`.split(
     /\s+/,
