@@ -135,7 +135,7 @@ for (const place of ['WAL', 'bucket cluster']) {
         ['verify', dataDir],
         ['verify', dataDir, '--layers', 'WAL'],
         ['upgrade', 'check', dataDir, '--to', '3.7'],
-        ['migrate', '--data-dir', dataDir, '--target-version', '3.7'],
+        ['migrate', '--data-dir', dataDir, '--target-version', '3.7', '--no-lock'],
         ['compare', dataDir, dataDir],
         ['recover', dataDir],
         ['bundle', 'create', dataDir, '-o', join(scratch(t), 'bundle.tar')],

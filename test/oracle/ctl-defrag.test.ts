@@ -8,6 +8,7 @@ import { runCommand } from '../support/command.ts';
 import { scratch } from '../support/scratch.ts';
 import { until } from '../support/wait.ts';
 import { parseTimings } from '../../src/host/doctor/gather/timings.ts';
+import { readPage } from '../support/pages.ts';
 import { freeMemberPorts, peerUrlOf, skipReason, startCluster } from './etcd.ts';
 import { endAfter } from './subject.ts';
 
@@ -96,6 +97,10 @@ for (const version of ['3.5', '3.6', '3.7'] as const) {
       const before = (await statusOf(small)).leader;
       const { stdout, stderr } = await defrag('--min-free 0B -w prometheus');
       assert.match(stdout, /^etcdkit_defrag_success 1\n[^]*^etcdkit_defrag_members 3$/m);
+      assert.deepEqual(
+        stdout.match(/(?<=^# TYPE )\w+/gm),
+        readPage('docs/reference/metrics.md').match(/(?<=^\| `)etcdkit_defrag_\w+/gm),
+      );
       assert.match(stderr, /^Moved the leadership .*\nFinished .*\n$/m);
       assert.notEqual((await statusOf(small)).leader, before);
       const texts = await Promise.all(endpoints.map(async (url) => (await fetch(`${url}/metrics`)).text()));

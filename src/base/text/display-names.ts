@@ -3,9 +3,19 @@ import { join } from 'node:path';
 import { argument } from './shell.ts';
 import { attachedSteps, type Step, STEPS, withSteps } from './step.ts';
 
+interface Entry {
+  path: string;
+  name: string;
+  /** Position among the entries. */
+  order: number;
+}
+
 export class DisplayNames {
-  readonly #names = new Map<string, string>();
-  /** Text that all paths begin with. It spares most texts a search for each of many paths. */
+  /** The entries by their path, as it is and as it stands between quotes. */
+  readonly #names = new Map<string, Entry>();
+  /** The lengths of those keys, which are few. */
+  readonly #lengths = new Set<number>();
+  /** Text that all paths begin with. */
   #prefix = '';
 
   /**
@@ -16,7 +26,23 @@ export class DisplayNames {
     const shown = this.#text(name);
     if (this.#names.size === 0) this.#prefix = path.split("'", 1)[0]!;
     while (!path.startsWith(this.#prefix)) this.#prefix = this.#prefix.slice(0, -1);
-    this.#names.set(path, shown);
+    const entry = { path, name: shown, order: this.#names.get(path)?.order ?? this.#names.size };
+    for (const form of [path, argument(path).replace(/^'(.*)'$/s, '$1')]) {
+      this.#names.set(form, entry);
+      this.#lengths.add(form.length);
+    }
+  }
+
+  /** Returns the entries whose path is in a text, the oldest first. */
+  #findIn(text: string): Entry[] {
+    const found = new Set<Entry>();
+    const prefix = this.#prefix;
+    for (let at = text.indexOf(prefix); at >= 0 && at < text.length; at = text.indexOf(prefix, at + 1))
+      for (const length of this.#lengths) {
+        const entry = this.#names.get(text.slice(at, at + length));
+        if (entry) found.add(entry);
+      }
+    return [...found].sort((a, b) => a.order - b.order);
   }
 
   /**
@@ -52,10 +78,8 @@ export class DisplayNames {
   }
 
   #text(text: string): string {
-    if (!text.includes(this.#prefix)) return text;
-    for (const [path, name] of this.#names) {
+    for (const { path, name } of this.#findIn(text)) {
       const quoted = argument(path);
-      if (!text.includes(path) && !text.includes(quoted.slice(0, -1))) continue;
       // A path is normalized, as it is for the files of a plain directory.
       const directory = name.includes('://') ? name.replace(/\/?$/, '/') : join(name, 'x').slice(0, -1);
       if (quoted === path) {

@@ -1,6 +1,6 @@
 /** Formats the result of `verify` as a series of backups: one line or row for each, the notices and the totals. */
 import { escapeControls } from '../../base/text/go-text.ts';
-import { humanizeBytes, plural } from '../../base/text/humanize.ts';
+import { humanizeBytes, plural, withCommas } from '../../base/text/humanize.ts';
 import { timeText } from '../../base/text/time.ts';
 import { findDataTimeMs } from '../../check/backup-age.ts';
 import { countsAsDamage } from '../../check/outcome.ts';
@@ -120,7 +120,7 @@ export function backupCountLine(result: VerifyResult): string {
   const count = (state: BackupState): number => countState(result, state);
   const backups = plural(result.inputs.length - count('missing'), 'backup');
   return [
-    `${backups}: ${count('good')} good, ${count('damaged')} damaged`,
+    `${backups}: ${withCommas(count('good'))} good, ${withCommas(count('damaged'))} damaged`,
     count('unchecked') > 0 ? `, ${count('unchecked')} unchecked` : '',
     count('foreign') > 0 ? `, ${count('foreign')} of another cluster` : '',
     count('missing') > 0 ? `; ${plural(count('missing'), 'path')} without a backup` : '',

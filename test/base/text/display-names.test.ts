@@ -40,3 +40,10 @@ test('changes the message, location and hint of an error', () => {
   assert.equal(namesFor('a.tar').withDisplayPaths(error), error);
   assert.deepEqual([error.message, error.where?.file, error.hint], ['a.tar', 'a.tar', 'a.tar']);
 });
+
+test('finds each of many paths', () => {
+  const names = new DisplayNames();
+  for (let at = 0; at < 3000; at++) names.add(`/tmp/s/${at} unpacked`, `b${at}.gz`);
+  const text = "/tmp/s/2999 unpacked/db, '/tmp/s/7 unpacked' and /tmp/s/other";
+  assert.equal(names.withDisplayPaths(text), 'b2999.gz/db, b7.gz and /tmp/s/other');
+});

@@ -83,6 +83,7 @@ test('configures a mount from the snapshot flags', () => {
     walDir: undefined,
     revision: 7,
     until: undefined,
+    backups: undefined,
     isScratch: false,
     isAuthSkipped: false,
   });
