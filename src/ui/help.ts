@@ -10,7 +10,7 @@ export type DescribedCommand = Omit<Command, 'run'>;
 
 export const helpParser = (): Argv => bareParser().wrap(proseWidth());
 
-const ARCHIVE_NOTE =
+export const ARCHIVE_NOTE =
   'The input may be s3://BUCKET/KEY or an archive (tar, zip, gzip, zlib, zstd, age), which is unpacked to TMPDIR. Use backup.tar.gz/PATH to select one of several databases in an archive.';
 
 /**

@@ -10,7 +10,7 @@ import { type ExitStatus, EXIT_CODES } from '../../src/ui/exit.ts';
 import { CAUSES } from '../../src/host/doctor/causes.ts';
 import { CODES } from '../../src/errors.ts';
 import { type Flags, flagText } from '../../src/ui/flags.ts';
-import { type DescribedCommand, helpParagraphs } from '../../src/ui/help.ts';
+import { ARCHIVE_NOTE, type DescribedCommand, helpParagraphs } from '../../src/ui/help.ts';
 import { GLOBAL_FLAGS } from '../../src/ui/shared-flags.ts';
 import { VERSION } from '../../src/version.ts';
 import { GOLDEN_VARIABLE } from '../support/golden.ts';
@@ -83,7 +83,7 @@ function markdownSection(command: DescribedCommand): string[] {
   return [
     `## ${command.name}`,
     `\`${usage}\``,
-    ...[`${summary}.`, ...details].map(markdown),
+    ...[`${summary}.`, ...details.filter((text) => text !== ARCHIVE_NOTE)].map(markdown),
     ...markdownTable('flag', flagRows(command.flags, command.required)),
     ['```sh', ...examples, '```'].join('\n'),
   ];
@@ -97,6 +97,7 @@ function markdownPage(commands: readonly DescribedCommand[]): string {
     `<!-- ${NOTICE} -->`,
     '# Commands',
     INTRODUCTION,
+    `${markdown(ARCHIVE_NOTE)} [Inputs](inputs.md) has the details.`,
     ['| command | purpose |', '|---|---|', ...index].join('\n'),
     '## Global flags',
     ...markdownTable('flag', flagRows(GLOBAL_FLAGS)),

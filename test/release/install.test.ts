@@ -1,4 +1,4 @@
-/** Installs the binary and the image as in the README and the guide, with a scratch directory in place of /usr/local. */
+/** Installs the binary and the image as in the guide, with a scratch directory in place of /usr/local. */
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, readFileSync, symlinkSync } from 'node:fs';

@@ -7,7 +7,7 @@ import { projectRoot } from './project.ts';
 export const SECTIONS = {
   start: ['README.md', 'etcdkit'],
   kubectlInReadme: ['README.md', 'Look inside a backup'],
-  buildBinary: ['README.md', 'Install'],
+  buildBinary: ['docs/guides/install.md', 'Build the binary'],
   installBinary: ['docs/guides/install.md', 'Binary'],
   buildImage: ['docs/guides/install.md', 'Image'],
   findCause: ['docs/guides/etcd-is-down.md', 'Find the cause'],
@@ -23,7 +23,7 @@ export const SECTIONS = {
   serveBackup: ['docs/guides/serve.md', 'Serve a backup'],
   serveDirectory: ['docs/guides/serve.md', 'Serve a data directory'],
   allMembersGone: ['docs/guides/runbooks/all-members-gone.md', 'With kubeadm, systemd or Docker'],
-  wayBack: ['docs/guides/etcd-is-down.md', 'Return to the data from before a restore'],
+  wayBack: ['docs/guides/restore.md', 'Return to the data from before a restore'],
   quorumLost: ['docs/guides/runbooks/quorum-lost.md', 'With kubeadm, systemd or Docker'],
   deletedNamespace: ['docs/guides/runbooks/deleted-namespace.md', 'With Kubernetes'],
 } as const;

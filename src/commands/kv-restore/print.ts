@@ -54,7 +54,7 @@ export function previewText(preview: KvRestorePreview, inputFlags: readonly Shel
   const reasons: Record<KeyAction, string> = {
     create: 'absent in the cluster',
     overwrite: 'different in the cluster',
-    keep: `different in the cluster; ${flagText('if')} unchanged overwrites`,
+    keep: `different in the cluster; to overwrite, add ${flagText('if')} unchanged`,
     conflict: 'changed or deleted since the reviewed preview',
     same: 'equal in the cluster',
     skip: 'of a lock or an election, which no client would release',

@@ -47,7 +47,7 @@ export async function findHistoryDoubt(
   if (!scan.member) {
     const count = await countFewCommonWrites(first.owner, source, audit);
     if (count === undefined) return undefined;
-    return `only ${plural(count, 'write')} of the WAL can show that both are from the same restore`;
+    return `the two may be from different restores, because they share only ${plural(count, 'write')}`;
   }
   // In etcd 3.4, the consistent index stays at the restore until a key is written.
   const { keepsBucketsCurrent } = schemaTraitsOf(result.schema);
