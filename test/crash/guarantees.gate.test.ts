@@ -128,6 +128,7 @@ function guarantee(
 /** Reports and exported objects are not read back. */
 const TEXT_OUTPUTS = [
   /^extract of Kubernetes objects$/,
+  /^patches that undo a change$/,
   /^text of a report$/,
   /^replacement of a metrics file$/,
 ];
@@ -167,7 +168,7 @@ guarantee('keeps a target that appears during the run', [/^migrate /], async (t,
 });
 
 /** Cases that determine their content before their first write. A transaction in place relies on the lock from there on. */
-const READING_FIRST = [/^bundle of a backup$/, /^migrate .* in place/];
+const READING_FIRST = [/^bundle of a backup$/, /^migrate .* in place/, /^patches that undo a change$/];
 
 guarantee('writes nothing if the input changes during the run', READING_FIRST, async (t, of, { before }) => {
   for (const input of databasesIn(before)) {
@@ -203,6 +204,7 @@ const IGNORING_LOCK = [
   /^defrag of a file to a new one$/,
   /^restore(?! from a stopped member)/,
   /^extract of Kubernetes objects$/,
+  /^patches that undo a change$/,
 ];
 
 guarantee('refuses a locked database', IGNORING_LOCK, async (t, of, { before }) => {
