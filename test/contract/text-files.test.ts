@@ -85,6 +85,15 @@ test('finds facts between the lines of ssh and sudo', (t) => {
   assert.equal(causeIn(fileWith(t, text)), 'nospace');
 });
 
+test('reads a pipe as often as a file', () => {
+  const reader = new URL('../../src/base/fs/small-file.js', import.meta.url).href;
+  const program = `const { readTextFile } = await import(${JSON.stringify(reader)});
+    console.log(readTextFile('/dev/stdin'), readTextFile('/dev/stdin'));`;
+  const script = 'printf key | "$0" --input-type=module -e "$1"';
+  const { stdout, stderr } = spawnSync('sh', ['-c', script, process.execPath, program], { encoding: 'utf8' });
+  assert.equal(stdout, 'key key\n', stderr);
+});
+
 test('calls an anchor that contains itself a fault of the file', (t) => {
   assert.match(settingsIn(fileWith(t, 'name: &a [*a]\n')).fileFault!, /not valid YAML/);
 });

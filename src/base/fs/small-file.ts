@@ -8,6 +8,9 @@ import { ioError } from './io-error.ts';
 export const SMALL_FILE_BYTES_MAX = 16 << 20;
 const CHUNK_BYTES = 1 << 16;
 
+/** The content of each pipe, by its inode. A pipe gives it only once, but a certificate is read for each connection. */
+const drainedPipes = new Map<number, Buffer>();
+
 /** Decodes UTF-8, or the UTF-16 that a byte-order mark announces. The mark is dropped. */
 export const decodeText = (bytes: Uint8Array): string => legacyHookDecode(bytes);
 
@@ -25,19 +28,27 @@ export function readSmallFile(path: string): Buffer {
   let fd: number | undefined;
   try {
     fd = openSync(path, 'r');
-    assertSmall(path, fstatSync(fd).size);
-    const chunks: Buffer[] = [];
-    for (let sizeBytes = 0; ;) {
-      const chunk = Buffer.allocUnsafe(CHUNK_BYTES);
-      const count = readSync(fd, chunk);
-      if (count === 0) return Buffer.concat(chunks);
-      assertSmall(path, (sizeBytes += count));
-      chunks.push(chunk.subarray(0, count));
-    }
+    const stats = fstatSync(fd);
+    assertSmall(path, stats.size);
+    const bytes = readToEnd(fd, path);
+    if (!stats.isFIFO()) return bytes;
+    if (bytes.length > 0) drainedPipes.set(stats.ino, bytes);
+    return drainedPipes.get(stats.ino) ?? bytes;
   } catch (error) {
     throw ioError(error, { operation: fd === undefined ? 'open' : 'read', path });
   } finally {
     if (fd !== undefined) closeSync(fd);
+  }
+}
+
+function readToEnd(fd: number, path: string): Buffer {
+  const chunks: Buffer[] = [];
+  for (let sizeBytes = 0; ;) {
+    const chunk = Buffer.allocUnsafe(CHUNK_BYTES);
+    const count = readSync(fd, chunk);
+    if (count === 0) return Buffer.concat(chunks);
+    assertSmall(path, (sizeBytes += count));
+    chunks.push(chunk.subarray(0, count));
   }
 }
 

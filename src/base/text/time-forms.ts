@@ -24,6 +24,7 @@ const ZONES_BY_OFFSET = {
   '-06:00': ['mdt'],
   '-05:00': ['est'],
   '-04:00': ['edt'],
+  '-03:00': ['adt'],
   '+00:00': ['wet'],
   '+01:00': ['bst', 'cet', 'wat', 'west'],
   '+02:00': ['cat', 'cest', 'eet', 'sast'],
@@ -32,7 +33,9 @@ const ZONES_BY_OFFSET = {
   '+07:00': ['wib'],
   '+08:00': ['awst', 'hkt'],
   '+09:00': ['jst', 'kst'],
+  '+09:30': ['acst'],
   '+10:00': ['aest'],
+  '+10:30': ['acdt'],
   '+11:00': ['aedt'],
   '+12:00': ['nzst'],
   '+13:00': ['nzdt'],
@@ -44,7 +47,7 @@ export function toIsoOrder(given: string): string {
     .replaceAll(/\s+/g, ' ')
     .replace(/^~|^(?:mon|tue|wed|thu|fri|sat|sun),? /, '')
     // Go adds the name of the zone, and the reading of its monotonic clock.
-    .replace(/( [+-]\d{4}) \S+(?: m=\S+)?$/, '$1')
+    .replace(/( [+-]\d{4}) (?:[a-z]+|[+-]\d+)(?: m=\S+)?$/, '$1')
     .replace(/^(\d{4})(\d\d)(\d\d)t(\d\d)(\d\d)(\d\d)/, '$1-$2-$3t$4:$5:$6')
     .replace(/^(\d{4})\/(\d\d)\/(\d\d)/, '$1-$2-$3')
     .replace(/(?<=:\d\d),(?=\d)/, '.');
