@@ -1,5 +1,5 @@
 /** Turns one input into plain local files, in a temporary directory that belongs to it. */
-import { join } from 'node:path';
+import { join, relative } from 'node:path';
 import { isDirectory } from '../base/fs/directory.ts';
 import { humanizeBytes } from '../base/text/humanize.ts';
 import { type Finding, ToolError } from '../errors.ts';
@@ -85,17 +85,22 @@ export class Scratch implements Disposable {
     let address = first.openStream && !first.isRemote ? name : first.path;
     if (!first.openStream) this.archivePath = first.path;
     const usage = { unpackedBytes: 0, entryCount: 0 };
+    let entryName: string | undefined;
     for (let depth = 0; archive; depth++) {
       if (depth === NESTING_MAX)
         throw new ToolError('kind.unknown', `${name} is packed more than ${NESTING_MAX} times`);
       const directory = this.#directoryAt(depth);
       this.context.disk.makeDirectory(directory, DIRECTORY_MODE);
-      const unpacked = await unpack({ ...archive, directory, address, limits, usage }, this.context);
+      const unpacked = await unpack(
+        { ...archive, directory, address, entryName, limits, usage },
+        this.context,
+      );
       const { place, rest, damage, sizeBytes } = unpacked;
       this.damage.push(...damage);
       this.names.add(place, name);
       if (place !== directory) this.names.add(directory, address);
       address = unpacked.address;
+      entryName = relative(directory, place);
       this.path = place;
       this.bundle = unpacked.bundle;
       const verb = archive.isRemote ? 'downloaded' : 'unpacked';

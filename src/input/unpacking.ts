@@ -43,6 +43,8 @@ interface PackedFile extends PackedPath {
   directory: string;
   /** The path by which the user can name this archive. It differs from `path` for a nested archive. */
   address: string;
+  /** The name of a nested archive in the one around it. */
+  entryName: string | undefined;
   limits: Partial<ArchiveLimits> | undefined;
   usage: ArchiveUsage;
 }
@@ -107,6 +109,7 @@ async function unpackSelection(
     onDirectory: (name) => void directories.add(name),
     input: await openStream?.(),
     hasName: packed.isRemote,
+    entryName: packed.entryName,
     identities,
     limits,
     usage,

@@ -132,6 +132,20 @@ describe('an input', () => {
     assert.equal((await verifySnapshot(path, {}, context)).verdict, 'UNCHECKED');
   });
 
+  test('names the entry whose compression it cannot read', async () => {
+    const commands = {
+      fd377a585a000004: 'xz -dk x/b.db.z',
+      '28b52ffd0090': 'zstd -dc --long=31 x/b.db.z > NEW',
+    };
+    for (const [start, command] of Object.entries(commands)) {
+      const path = given('foreign.tar', tarOf({ 'x/b.db.z': Buffer.from(start.padEnd(64, '0'), 'hex') }));
+      await assert.rejects(hashkv(path, newest, context), {
+        message: /foreign\.tar holds "x\/b\.db\.z", which is compressed with (?:xz|zstd)/,
+        hint: `extract that file with another tool, and then unpack it: ${command}`,
+      });
+    }
+  });
+
   test('lists paths that select a database in a nested archive', async () => {
     const inner = tarOf({ 'a.db': backup, 'b.db': readFixture('snap/snap-3.5.db') });
     const path = given('outer.tar', tarOf({ 'x/inner.tar.gz': gzipSync(inner), notes: Buffer.from('a') }));

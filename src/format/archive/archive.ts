@@ -5,6 +5,8 @@ import {
   type Finding,
   type FindingSink,
   RefusedError,
+  type ToolError,
+  type UnsupportedError,
   type Where,
 } from '../../errors.ts';
 import { kindOfPath } from '../datadir.ts';
@@ -59,6 +61,8 @@ export class Archive {
   readonly file: string;
   /** Path of the archive, if it is a file of its own. */
   readonly path: string | undefined;
+  /** Name of the archive as an entry of another one. Messages then call that other one `file`. */
+  readonly entryName: string | undefined;
   readonly report: FindingSink;
   readonly limits: ArchiveLimits;
   readonly identities: readonly AgeIdentity[];
@@ -68,6 +72,8 @@ export class Archive {
   readonly sizeBytes: () => number;
   /** Offset of the most recent chunk in the compressed input. Undefined if the input is not compressed. */
   packedOffset: number | undefined;
+  /** Holds an error while a decoder may be yielding wrong bytes. The entries and wrappers of an archive share it. */
+  readonly doubt: { error?: UnsupportedError | undefined };
   readonly #names = new EntryNames();
   readonly #isWanted: ((name: string) => boolean) | undefined;
   readonly #isData: ((name: string) => boolean) | undefined;
@@ -77,6 +83,8 @@ export class Archive {
   constructor(options: {
     file: string;
     path?: string | undefined;
+    entryName?: string | undefined;
+    doubt?: Archive['doubt'];
     report: FindingSink;
     sizeBytes: () => number;
     limits?: Partial<ArchiveLimits> | undefined;
@@ -88,6 +96,8 @@ export class Archive {
   }) {
     this.file = options.file;
     this.path = options.path;
+    this.entryName = options.entryName;
+    this.doubt = options.doubt ?? {};
     this.report = options.report;
     this.identities = options.identities ?? [];
     this.onDirectory = options.onDirectory;
@@ -109,8 +119,8 @@ export class Archive {
 
   /** Returns the state for a compressed entry of this archive, or for a wrapper in another one. */
   inside(name: string): Archive {
-    const { report, sizeBytes, identities } = this;
-    return new Archive({ file: `${this.file}, ${name}`, report, sizeBytes, identities });
+    const { report, sizeBytes, identities, doubt } = this;
+    return new Archive({ file: `${this.file}, ${name}`, report, sizeBytes, identities, doubt });
   }
 
   /** Counts uncompressed bytes. Throws `bundle.bomb` if the size or ratio limit is exceeded. */
@@ -163,12 +173,13 @@ export class Archive {
     }
   }
 
-  /** Returns a `CorruptError` located in this archive. */
+  /** Returns a `CorruptError` located in this archive, or the error of {@link doubt}, because damage needs proof. */
   corrupt(
     code: ErrorCode,
     what: string,
     over: { where?: Where; hint?: string; cause?: unknown } = {},
-  ): CorruptError {
+  ): ToolError {
+    if (this.doubt.error) return this.doubt.error;
     return new CorruptError(code, `${this.file}: ${what}`, {
       ...over,
       where: { file: this.file, ...over.where },
@@ -176,7 +187,7 @@ export class Archive {
   }
 
   /** Returns the error for an input that ends at `offset`. `what` describes the incomplete structure. */
-  truncated(what: string, offset: number): CorruptError {
+  truncated(what: string, offset: number): ToolError {
     return this.corrupt('bundle.truncated', `it ends after ${offset} bytes, ${what}`, {
       where: { offset },
       hint: 'a download or copy was interrupted: fetch the file again',

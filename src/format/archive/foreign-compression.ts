@@ -1,8 +1,8 @@
 /** Recognizes unsupported compression and encryption formats, so that they are not reported as damage. */
-import { STDIN } from '../../base/fs/chunks.ts';
 import { argument, sh, type ShellText } from '../../base/text/shell.ts';
 import { UnsupportedError } from '../../errors.ts';
 import { step } from '../../base/text/step.ts';
+import type { Archive } from './archive.ts';
 
 interface Program {
   name: string;
@@ -58,23 +58,37 @@ export function foreignProgramOf(start: Uint8Array): string | undefined {
   return PROGRAMS.find(({ starts }) => starts.some(isStart))?.name;
 }
 
-/** Returns the error for an unsupported format. `path` is used in the hint and `file` in the message. */
-export function foreignCompression(path: string, file: string, program: string): UnsupportedError {
+/** Returns the error for a file that `program` wrote. */
+export function foreignCompression(archive: Archive, program: string): UnsupportedError {
   const { decrypt, unpack, isEncoding, isFilter } = PROGRAMS.find(({ name }) => name === program)!;
-  const from = path === STDIN ? '' : sh`${isFilter ? sh` <` : ''} ${argument(path)}`;
+  const path = archive.path ?? archive.entryName;
+  const from = path === undefined ? '' : sh`${isFilter ? sh` <` : ''} ${argument(path)}`;
   if (isEncoding) {
-    return new UnsupportedError('bundle.compression', `${file} is encoded with ${program}`, {
-      where: { file },
-      hint: step('decode it first', sh`${argument(program)} -d${from} > NEW`),
-    });
+    const command = sh`${argument(program)} -d${from} > NEW`;
+    return unreadableWrapper(archive, { state: `encoded with ${program}`, verb: 'decode', command });
   }
-  const command = unpack ?? sh`${argument(program)} -d${path === STDIN ? '' : sh`k`}`;
-  const hint = decrypt
-    ? step('decrypt it first', sh`${decrypt}${from} > NEW`)
-    : step('unpack it first', sh`${command}${from}`);
-  return new UnsupportedError(
-    'bundle.compression',
-    `${file} is ${decrypt ? 'encrypted' : 'compressed'} with ${program}`,
-    { where: { file }, hint },
+  if (decrypt) {
+    const command = sh`${decrypt}${from} > NEW`;
+    return unreadableWrapper(archive, { state: `encrypted with ${program}`, verb: 'decrypt', command });
+  }
+  const command = sh`${unpack ?? sh`${argument(program)} -d${path === undefined ? '' : sh`k`}`}${from}`;
+  return unreadableWrapper(archive, { state: `compressed with ${program}`, verb: 'unpack', command });
+}
+
+/** Returns the error for a wrapper that only `command` removes. */
+export function unreadableWrapper(
+  { file, path, entryName }: Archive,
+  { state, verb, command }: { state: string; verb: string; command: ShellText },
+): UnsupportedError {
+  const error = (message: string, action: string): UnsupportedError =>
+    new UnsupportedError('bundle.compression', message, { where: { file }, hint: step(action, command) });
+  if (entryName !== undefined)
+    return error(
+      `${file} holds ${JSON.stringify(entryName)}, which is ${state}`,
+      `extract that file with another tool, and then ${verb} it`,
+    );
+  return error(
+    `${file} is ${state}`,
+    path === undefined ? `${verb} the data first, in a pipe` : `${verb} it first`,
   );
 }

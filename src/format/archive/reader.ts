@@ -47,6 +47,8 @@ export interface ReadPartsOptions {
   identities?: readonly AgeIdentity[] | undefined;
   /** The amounts so far, if this archive lies in another one. Reading adds to them. */
   usage?: ArchiveUsage | undefined;
+  /** The name of this archive in the other one. */
+  entryName?: string | undefined;
   signal?: AbortSignal | undefined;
   progress?: ProgressSink | undefined;
   /** A stream to read instead of a file. `path` is then its name in messages. */
@@ -68,6 +70,7 @@ export async function* readParts(path: string, options: ReadPartsOptions): Async
     file: path === STDIN ? 'standard input' : path,
     // An archive in another one is a temporary file, which no hint can name.
     path: options.usage?.packedBytes ? undefined : source && path,
+    entryName: options.entryName,
     sizeBytes: () => source?.size ?? input.position,
     report: options.report,
     limits: options.limits,
@@ -87,8 +90,7 @@ export async function* readParts(path: string, options: ReadPartsOptions): Async
     if (container === 'zip')
       yield* source ? zipParts(source, archive, options) : heldZipParts(input, archive, options);
     else if (container === 'tar') yield* tarParts(input, archive);
-    else if (container === 'foreign')
-      throw foreignCompression(archive.path ?? STDIN, archive.file, foreignProgramOf(start)!);
+    else if (container === 'foreign') throw foreignCompression(archive, foreignProgramOf(start)!);
     else if (container) yield* wrappedParts(input, { archive, name: nameOfContent(name, start), depth: 0 });
     else {
       noteName(archive, name);

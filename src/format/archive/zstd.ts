@@ -5,10 +5,10 @@
 import { Decompress } from 'fzstd';
 import xxhash from 'xxhash-wasm';
 import { argument, sh } from '../../base/text/shell.ts';
-import { step } from '../../base/text/step.ts';
-import { UnsupportedError } from '../../errors.ts';
+import type { UnsupportedError } from '../../errors.ts';
 import type { Archive } from './archive.ts';
 import type { ChunkReader } from './chunk-reader.ts';
+import { unreadableWrapper } from './foreign-compression.ts';
 import { passCompressedTail, takeExactly } from './tail.ts';
 
 const MAGIC = 0xfd2fb528;
@@ -22,7 +22,8 @@ const RLE_BLOCK = 1;
 const WINDOW_SIZE_MAX = 128 << 20;
 /**
  * The longest reference that is left to fzstd. It reads only 25 bits of an offset after the leading one, so it misreads
- * offsets from 96 MiB on. A reference is no longer than the window, or than the content so far.
+ * offsets from 96 MiB on. A reference is no longer than the window, or than the content so far. Beyond this length, only
+ * the checksum of the frame shows that the content was read correctly.
  */
 const REACH_MAX = 95 << 20;
 const FAR_REACH = `a window and a content above ${REACH_MAX >> 20} MiB`;
@@ -72,7 +73,10 @@ async function* frameContent(
     return blocks.splice(0);
   };
 
-  const { header, hasChecksum, windowSize } = await readFrameHeader(input, archive);
+  const { header, hasChecksum, windowSize, statedBytes } = await readFrameHeader(input, archive);
+  const isFar = (sizeBytes: number): boolean => Math.min(windowSize, sizeBytes) > REACH_MAX;
+  if (!hasChecksum && isFar(statedBytes)) throw unsupported(archive, FAR_REACH);
+  const outerDoubt = archive.doubt.error;
   decode(Buffer.concat([magic, header]));
   for (let isLast = false; !isLast;) {
     const blockHeader = await takeExactly(input, archive, BLOCK_HEADER_SIZE);
@@ -82,43 +86,44 @@ async function* frameContent(
     const content = await takeExactly(input, archive, ((word >>> 1) & 3) === RLE_BLOCK ? 1 : size);
     isLast = (word & 1) === 1;
     yield* decode(Buffer.concat([blockHeader, content]));
-    if (Math.min(windowSize, contentBytes) > REACH_MAX) throw unsupported(archive, FAR_REACH);
+    if (!isFar(contentBytes)) continue;
+    if (!hasChecksum) throw unsupported(archive, FAR_REACH);
+    archive.doubt.error ??= unsupported(archive, FAR_REACH);
   }
   const checksum = await takeExactly(input, archive, hasChecksum ? WORD_SIZE : 0);
   yield* decode(checksum, true);
   if (hasChecksum && BigInt(checksum.readUInt32LE()) !== BigInt.asUintN(32, hash.digest()))
     throw damage('the content does not match its XXH64 checksum');
+  if (isFar(contentBytes)) archive.doubt.error = outerDoubt;
 }
 
 /** Reads the header after the magic number. Throws `bundle.compression` for a dictionary or a large window. */
 async function readFrameHeader(
   input: ChunkReader,
   archive: Archive,
-): Promise<{ header: Buffer; hasChecksum: boolean; windowSize: number }> {
+): Promise<{ header: Buffer; hasChecksum: boolean; windowSize: number; statedBytes: number }> {
   const [descriptor = 0] = await input.peek(1);
   const isOneSegment = (descriptor & 0x20) !== 0;
   const dictionarySize = [0, 1, 2, 4][descriptor & 3]!;
   const lengthSize = [Number(isOneSegment), 2, 4, 8][descriptor >>> 6]!;
   const header = await takeExactly(input, archive, 1 + Number(!isOneSegment) + dictionarySize + lengthSize);
   // The length of the content is the last field. It is also the window of a single segment.
-  const contentBytes = header
+  const statedBytes = header
     .subarray(header.length - lengthSize)
     .reduceRight((sum, byte) => sum * 256 + byte, 0);
-  const windowSize = isOneSegment
-    ? contentBytes
-    : 2 ** (10 + (header[1]! >>> 3)) * (1 + (header[1]! & 7) / 8);
+  const windowSize = isOneSegment ? statedBytes : 2 ** (10 + (header[1]! >>> 3)) * (1 + (header[1]! & 7) / 8);
   if (dictionarySize > 0) throw unsupported(archive, 'a dictionary', sh`-D DICTIONARY`);
   if (windowSize > WINDOW_SIZE_MAX) throw unsupported(archive, `a window above ${WINDOW_SIZE_MAX >> 20} MiB`);
-  if (Math.min(windowSize, contentBytes) > REACH_MAX) throw unsupported(archive, FAR_REACH);
-  return { header, hasChecksum: (descriptor & 4) !== 0, windowSize };
+  return { header, hasChecksum: (descriptor & 4) !== 0, windowSize, statedBytes };
 }
 
 /** Returns the error for a frame that only the zstd program reads, with `flags`. */
-function unsupported({ file, path }: Archive, feature: string, flags = sh`--long=31`): UnsupportedError {
-  const hint =
-    path === undefined
-      ? step('pass the compressed data through zstd first', sh`zstd -dc ${flags}`)
-      : step('unpack it first', sh`zstd -dc ${flags} ${argument(path)} > NEW`);
-  const message = `${file} is compressed with zstd, with ${feature}`;
-  return new UnsupportedError('bundle.compression', message, { where: { file }, hint });
+function unsupported(archive: Archive, feature: string, flags = sh`--long=31`): UnsupportedError {
+  const path = archive.path ?? archive.entryName;
+  const command = sh`zstd -dc ${flags}${path === undefined ? '' : sh` ${argument(path)} > NEW`}`;
+  return unreadableWrapper(archive, {
+    state: `compressed with zstd, with ${feature}`,
+    verb: 'unpack',
+    command,
+  });
 }

@@ -103,8 +103,8 @@ test('leaves zstd with a huge window unchecked', async () => {
 });
 
 test('leaves zstd unchecked if a reference can be too long for the decoder', async () => {
-  // The frame has a window of 128 MiB, as after `zstd --long`, and states a content of 112 MiB.
-  const { error } = await read(Buffer.from('28b52ffd848800000007', 'hex'));
+  // The frame has a window of 128 MiB, as after `zstd --long`, has no checksum, and states a content of 112 MiB.
+  const { error } = await read(Buffer.from('28b52ffd808800000007', 'hex'));
   assert.equal(error?.code, 'bundle.compression');
   assert.match(error.hint!, /zstd -dc --long=31/);
 });
@@ -115,6 +115,14 @@ test('stops at that length in a zstd frame that states no size', async () => {
     Buffer.from(`28b52ffd0084${'02001000'.repeat(blockCount)}010000`, 'hex');
   assert.equal((await read(frame(2))).parts['stdin']?.length, 256 << 10);
   assert.equal((await read(frame(761))).error?.code, 'bundle.compression');
+});
+
+test('lets the checksum decide whether a zstd frame beyond that length was read correctly', async () => {
+  const frame = (checksum: string): Buffer =>
+    Buffer.from(`28b52ffd0484${'02001000'.repeat(761)}010000${checksum}`, 'hex');
+  const { parts, error } = await read(frame('dd9df673'));
+  assert.deepEqual([parts['stdin']?.length, error], [761 << 17, undefined]);
+  assert.equal((await read(frame('00000000'))).error?.code, 'bundle.compression');
 });
 
 test('names the program for a format that it cannot read', async () => {
