@@ -17,6 +17,7 @@ import {
 } from '../store/database-builder.ts';
 import { tarOf } from '../support/archives.ts';
 import { runCommand } from '../support/command.ts';
+import { readFixture } from '../support/fixtures.ts';
 import { scratch } from '../support/scratch.ts';
 import { serveAt } from '../support/served.ts';
 
@@ -118,6 +119,14 @@ function buildBackup(name: string): Uint8Array {
   return sealed(buildDatabase({ records: listRecords(name), buckets }));
 }
 
+/** Returns the saved output of `doctor --json`, with the name in each path and member name. */
+function buildFacts(name: string): string {
+  const saved: unknown = JSON.parse(readFixture('stored/0.3.0/facts-nospace.json').toString());
+  return JSON.stringify(saved, (key, value: unknown) =>
+    typeof value === 'string' && (key === 'name' || value.startsWith('/')) ? value + name : value,
+  );
+}
+
 /** These lines run in order on a server, and the next ones on its data directory. */
 const CTL_LINES = [
   'user add NAME --no-password',
@@ -132,9 +141,12 @@ const CTL_LINES = [
   'member list',
   'put NAME NAME',
 ];
+const CLIENT_LINES = ['snapshot save OUT', 'kv restore DB / --prefix --if any --leases drop --record OUT'];
 const MEMBER_LINES = [
   'wal dump MEMBER',
   'wal ls MEMBER',
+  'snap dump SNAP',
+  'doctor --facts FACTS',
   'verify MEMBER --verbose',
   'compare MEMBER MEMBER',
   'recover MEMBER -o OUT',
@@ -168,10 +180,14 @@ for (const [kind, plant] of Object.entries(PLANTS)) {
     BUCKET: join(root, 'bucket.db'),
     OUT: join(root, `${name}.out`),
     NAME: name,
+    SNAP: join(root, `${name}.snap`),
+    FACTS: join(root, `${name}.json`),
   };
   const backup = buildBackup(name);
   mkdirSync(folder);
   writeFileSync(words['DB']!, backup);
+  writeFileSync(words['SNAP']!, readFixture('datadir/snap-3.6-0000000000000002-0000000000000015.snap'));
+  writeFileSync(words['FACTS']!, buildFacts(name));
   writeFileSync(words['EMPTY']!, sealed(buildDatabase()));
   writeFileSync(words['BUCKET']!, buildDatabase({ buckets: { [latin1(`z${name}`)]: [] } }));
   writeFileSync(words['TAR']!, tarOf({ [`${name}.db`]: backup, 'other.db': backup }));
@@ -185,6 +201,7 @@ for (const [kind, plant] of Object.entries(PLANTS)) {
     const { server, endpoint } = await serveAt(member, { name, firstStart });
     try {
       for (const line of CTL_LINES) await assertHarmless(`ctl --endpoints ${endpoint} ${line}`, words);
+      for (const line of CLIENT_LINES) await assertHarmless(`${line} --endpoints ${endpoint}`, words);
       const { raw } = await runCommand(['ctl', '--endpoints', endpoint, 'get', name]);
       assert.equal(raw.stdout.toString(), `${name}\n${name}\n`, 'a value that was asked for keeps its bytes');
     } finally {
