@@ -198,6 +198,7 @@ export const CODES = {
   'schema.meta': ['schema', 'a field of the meta bucket is missing or malformed'],
   'schema.version': ['schema', 'the storage version is malformed or contradictory'],
   'schema.unsupported': ['format', 'the data is of an etcd version that this build does not support'],
+  'schema.rows': ['format', 'a bucket other than those of keys and leases exceeds the limit on its rows'],
   'schema.membership': ['schema', 'the membership rows are malformed or contradictory'],
   'schema.conf-state': ['schema', 'the stored confState does not list the members'],
   'schema.lease': ['schema', 'a lease row is malformed'],

@@ -161,7 +161,7 @@ function readMarksLeniently(bolt: BoltFile, sinks: DatabaseSinks): CompactionMar
 function chooseHandler(bucket: Bucket, walk: DatabaseWalk): LeafHandler {
   if (bucket.label === 'key') return walk.history ?? { leaf() {} };
   if (bucket.label === 'lease') return { leaf: (page) => checkLeaseRows(page, walk.leases, walk.bolt) };
-  const collector = new RowCollector();
+  const collector = new RowCollector(bucket.label);
   walk.rows.set(bucket.label, collector.rows);
   return collector;
 }

@@ -7,8 +7,9 @@ import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { test, type TestContext } from 'node:test';
 import { gzipSync } from 'node:zlib';
-import { buildDatabase, put, sealed } from '../store/database-builder.ts';
-import { tarOf, zipOf } from '../support/archives.ts';
+import { encodeIndex } from '../../src/store/schema/rows.ts';
+import { buildDatabase, type Pair, put, sealed } from '../store/database-builder.ts';
+import { tarEntry, tarOf, zipOf } from '../support/archives.ts';
 import { startBackupSource } from '../support/backup-source.ts';
 import { readFixture } from '../support/fixtures.ts';
 import { nestedJson, type ObjectWrites, widgetJson, writeKubeBackup } from '../support/kubernetes.ts';
@@ -163,6 +164,19 @@ const LIMITS: Record<string, Case> = {
     launcher: 'ulimit -f 8 && exec flock db',
     runs: { 'kv ls db -w json': /"name":"key1"/ },
   },
+  'rows of a bucket other than `key` and `lease`': {
+    write: file('b.db', () => {
+      const rows = Array.from({ length: 1_000_001 }, (_, index): Pair => [
+        encodeIndex(index),
+        Buffer.alloc(0),
+      ]);
+      return sealed(buildDatabase({ buckets: { members_removed: rows } }));
+    }),
+    runs: {
+      'verify b.db': /UNCHECKED.*limit\s+of\s+1,000,000\s+rows/s,
+      'member ls b.db': /limit of 1,000,000 rows/,
+    },
+  },
   'files of `backup --include`': {
     write(directory) {
       writeFiles(directory, { 'pki/small': BACKUP, 'pki/big': BACKUP });
@@ -204,14 +218,30 @@ const LIMITS: Record<string, Case> = {
       'verify deep.zip': /64\s+levels/,
     },
   },
+  'PAX records and map of holes of a tar entry': {
+    write(directory) {
+      const rest = tarOf({ 'b.db': BACKUP });
+      const records = (content: Buffer): Buffer => tarEntry({ name: 'x', type: 'x', content });
+      const sparse = '22 GNU.sparse.major=1\n22 GNU.sparse.minor=0\n25 GNU.sparse.realsize=1\n';
+      const map = tarEntry({ name: 'holes', content: Buffer.from(`2000000\n${'0\n'.repeat(4_000_000)}`) });
+      writeFiles(directory, {
+        'records.tar': Buffer.concat([records(Buffer.alloc(4 << 20)), rest]),
+        'map.tar': Buffer.concat([records(Buffer.from(sparse)), map, rest]),
+      });
+    },
+    runs: { 'verify records.tar': /exceed\s+4\s+MiB/, 'verify map.tar': /exceed\s+4\s+MiB/ },
+  },
   'archives within each other': {
     write: file('b.gz', () => [1, 2, 3, 4, 5].reduce<Uint8Array>((bytes) => gzipSync(bytes), BACKUP)),
     runs: { 'verify b.gz': /more than 4 times/ },
   },
   'window of zstd': {
-    write: (directory) =>
-      void writeFiles(directory, { 'a.zst': zstdFrame('0090'), 'b.zst': zstdFrame('a000004006') }),
-    runs: { 'verify a.zst': /above\s+128\s+MiB/, 'verify b.zst': /above\s+95\s+MiB/ },
+    write: file('b.zst', () => zstdFrame('0090')),
+    runs: { 'verify b.zst': /UNCHECKED.*above\s+128\s+MiB/s },
+  },
+  'window and content of zstd, if both are large': {
+    write: file('b.zst', () => zstdFrame('a000004006')),
+    runs: { 'verify b.zst': /UNCHECKED.*above\s+95\s+MiB/s },
   },
   'manifest of a bundle': {
     write: file('b.tar', () => {

@@ -1,7 +1,7 @@
 /** Read-only access to the rows of a database on either engine: a bbolt file or a LevelDB directory. */
 import { openDatabase } from '../database.ts';
 import type { BucketName } from '../schema/buckets.ts';
-import { readSmallRows, type Row, ROWS_MAX, SMALL_BUCKETS } from '../schema/rows.ts';
+import { assertRoomForRow, readSmallRows, type Row, SMALL_BUCKETS } from '../schema/rows.ts';
 import { type BackendView } from './backend.ts';
 import { BoltView } from './bolt-view.ts';
 import { engineAt } from './engine-name.ts';
@@ -50,10 +50,16 @@ export function schemaRows(
 function copiedRows(view: BackendView, name: BucketName): Row[] {
   const rows: Row[] = [];
   for (const { key, value, at = -1 } of view.scan(name)) {
-    if (rows.length === ROWS_MAX) break;
-    // `slice` of a Buffer would share its memory.
-    const row = { key: new Uint8Array(key), value: new Uint8Array(value) };
-    rows.push(at < 0 ? row : { ...row, offset: at - key.length });
+    assertRoomForRow(rows, name);
+    const row: Row = { key: copyBytes(key), value: copyBytes(value) };
+    if (at >= 0) row.offset = at - key.length;
+    rows.push(row);
   }
   return rows;
+}
+
+/** Short copies share Node's pool, which halves the memory of a row. */
+function copyBytes(bytes: Uint8Array): Uint8Array {
+  const { buffer, byteOffset, length } = Buffer.from(bytes);
+  return new Uint8Array(buffer, byteOffset, length);
 }

@@ -1,6 +1,7 @@
 /** Reads all rows of the small buckets, which are all buckets except `key` and `lease`. */
 import { setU64be } from '../../base/bytes/writer.ts';
-import { CorruptError, type Where } from '../../errors.ts';
+import { withCommas } from '../../base/text/humanize.ts';
+import { CorruptError, UnsupportedError, type Where } from '../../errors.ts';
 import type { BoltFile } from '../../format/bolt/file.ts';
 import type { Page } from '../../format/bolt/page.ts';
 import { type BucketName, BUCKETS } from './buckets.ts';
@@ -9,7 +10,15 @@ import { type BucketName, BUCKETS } from './buckets.ts';
  * Maximum number of rows read from a small bucket, as a guard against damaged files. No real cluster has this many
  * users, roles or members.
  */
-export const ROWS_MAX = 1_000_000;
+const ROWS_MAX = 1_000_000;
+
+/** Throws `schema.rows` if the rows that were read from a small bucket leave no room for another one. */
+export function assertRoomForRow(rows: readonly Row[], bucket: string): void {
+  // A client that leaks leases can leave any number of them.
+  if (rows.length < ROWS_MAX || bucket === 'lease') return;
+  const message = `bucket ${bucket} has more than the limit of ${withCommas(ROWS_MAX)} rows`;
+  throw new UnsupportedError('schema.rows', message, { where: { bucket } });
+}
 
 export interface Row {
   key: Uint8Array;
@@ -30,14 +39,22 @@ export function placeOf({ pageId, offset }: Row): Where {
 
 export class RowCollector {
   readonly rows: Required<Row>[] = [];
+  readonly #bucket: string;
+
+  constructor(bucket: string) {
+    this.#bucket = bucket;
+  }
 
   leaf(page: Page): void {
     // Skip sparse (partly loaded) pages. Only pages of revisions are sparse, and a small bucket has no revisions.
     if (page.isSparse) return;
-    for (let i = 0; i < page.count && this.rows.length < ROWS_MAX; i++) {
+    // A buffer of its own for each key and value would double the memory.
+    const kept = page.detach();
+    for (let i = 0; i < page.count; i++) {
+      assertRoomForRow(this.rows, this.#bucket);
       this.rows.push({
-        key: page.key(i).slice(),
-        value: page.value(i).slice(),
+        key: kept.key(i),
+        value: kept.value(i),
         pageId: page.id,
         offset: page.fileOffset(page.keyStart(i)),
       });
@@ -49,7 +66,7 @@ export class RowCollector {
 export function readRows(bolt: BoltFile, name: BucketName): Required<Row>[] {
   const bucket = bolt.bucket(name);
   if (!bucket) return [];
-  const collector = new RowCollector();
+  const collector = new RowCollector(name);
   const leaves = bolt.leaves(bucket);
   for (let leaf = leaves.next(); leaf; leaf = leaves.next()) collector.leaf(leaf);
   return collector.rows;
