@@ -142,7 +142,8 @@ for (const command of (await loadCommands()).filter((defined) => functionName(de
       if (command.name in FOREIGN_FORMS) return;
       const { raw } = await withInputs(folder, argv, () => runCommand([...argv, '--json']));
       const printed = parseSteady(command, raw.stdout.toString());
-      assert.deepEqual(parseSteady(command, JSON.stringify(returned)), printed.items ?? printed);
+      const expected = Array.isArray(returned) ? (printed.items ?? printed) : printed;
+      assert.deepEqual(parseSteady(command, JSON.stringify(returned)), expected);
     });
   }
 }
