@@ -8,13 +8,15 @@ import { formatUntil, parseUntil } from '../replay/until-text.ts';
 import { findBackupsOfMember } from '../host/member-backups.ts';
 import type { CommandLine } from './argv.ts';
 
-/** Returns the error with the same command and `--backups` in place of the command that it suggests. */
+/** Returns the error with the same command and `--backups` as a step. If this host has backups, it is the only command. */
 export function withBackupsHint(error: ToolError, line: CommandLine): ToolError {
   const input = (line.operands[0] ?? '').replace(/@\d+$/, '');
   if (!isLocalDirectory(input) || findMemberDir(input) === undefined) return error;
-  const folder = findBackupsOfMember(input) ?? 'BACKUP-FOLDER';
-  const again = step('to rebuild it from a backup and the WAL', repeatWith(line, folder));
-  const hint = [...hintSteps(error).filter(({ commands }) => commands.length === 0), again];
+  const folder = findBackupsOfMember(input);
+  const again = step('to rebuild it from a backup and the WAL', repeatWith(line, folder ?? 'BACKUP-FOLDER'));
+  // A host without backups may still have a complete WAL.
+  const kept = hintSteps(error).filter(({ commands }) => folder === undefined || commands.length === 0);
+  const hint = [...kept, again];
   return new ToolError(error.code, error.message, {
     hint,
     cause: error,

@@ -64,7 +64,9 @@ describe('the way back from an older backup', { skip }, () => {
   /** Compacts, and runs the one command that `k8s deleted` prints, and then the steps that this prints. */
   async function bringBack(selection: string): Promise<void> {
     await compactPhysically(etcd, (await endpointStatus(etcd)).header.revision);
-    const extracts = (await run(`etcdkit k8s deleted night.db etcd ${selection}`)).match(/^ {2}etcdkit .*/gm);
+    const listed = await run(`etcdkit k8s deleted night.db etcd ${selection}`);
+    // The WAL also shows the deletions that an earlier test has undone.
+    const extracts = listed.match(/(?<=^To bring back .*\n) {2}etcdkit .*/gm);
     assert.equal(extracts?.length, 1);
     const steps = (await run(extracts[0])).match(/^ {2}(?:kubectl|for) .*/gm)!;
     for (const step of steps) await run(step);

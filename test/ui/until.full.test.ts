@@ -165,6 +165,7 @@ test('points to recover if only the WAL holds the revision', async () => {
   ]) {
     const { stderr } = await run(...argv, '--until', '100');
     assert.match(stderr, /revision 100 was compacted[^]*hint: the WAL still holds it: etcdkit recover/);
+    assert.match(stderr, /--until 100 --backups BACKUP-FOLDER$/m);
   }
 });
 
