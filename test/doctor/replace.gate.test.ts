@@ -123,13 +123,13 @@ test('keeps a standby a learner, and promotes it on request', { skip }, async (t
   const [a] = site.nodes;
   await a.stop();
   assert.equal((await runReplace(a, '--yes --standby')).code, 0);
-  await assertNoAlarm(a, ['learner']);
+  await assertNoAlarm(a, ['two-voters', 'learner']);
   await a.stop();
   wipe(a);
   const report = await examine(a);
   record('a wiped standby', report, a);
   await runSteps(a, report);
-  await assertNoAlarm(a, ['learner']);
+  await assertNoAlarm(a, ['two-voters', 'learner']);
   assert.equal((await runReplace(a, '--yes')).code, 0);
   await site.assertHealthy();
 });
