@@ -85,6 +85,8 @@ export interface Facts {
   clusterId?: string;
   /** Name of that member in the database. */
   memberName?: string;
+  /** Names of all members, sorted. A member that has never started has its id instead. */
+  memberNames?: string[];
   logEntries?: number;
   logFirstIndex?: number;
   logLastIndex?: number;

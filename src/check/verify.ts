@@ -401,11 +401,16 @@ class Pass {
     }
     const { starts, receivedIndex } = this.#start;
     const memberName = this.#members.find(({ id }) => formatId(id) === this.#facts.memberId)?.name;
+    const memberNames = this.#members.map(({ id, name }) => name || formatId(id)).sort();
     return buildVerifyReport(this.#findings, {
       path: this.#path,
       kind,
       bytes: this.#bytes,
-      facts: { ...this.#facts, ...(memberName && { memberName }) },
+      facts: {
+        ...this.#facts,
+        ...(memberName && { memberName }),
+        ...(memberNames.length > 0 && { memberNames }),
+      },
       alarms,
       receivedIndex,
       ...(this.#origin && { origin: this.#origin }),

@@ -22,8 +22,7 @@ try {
   await report('backup.db', { output: 'report.html' }, plainContext());
   const page = await browser.newPage({ viewport: { width: 1170, height: 800 } });
   await page.goto(pathToFileURL('report.html').href);
-  const { y } = (await page.locator('#busiest').boundingBox())!;
-  await page.screenshot({ path: picture, fullPage: true, clip: { x: 0, y: 0, width: 1170, height: y - 1 } });
+  await page.screenshot({ path: picture, fullPage: true });
 } finally {
   await browser.close();
   rmSync(folder, { recursive: true });

@@ -112,7 +112,7 @@ test('works with the keyboard alone', async (t) => {
   assert.ok(await page.locator('#space-namespace').isHidden());
   await press('Tab', 'Enter');
   assert.ok(await page.locator('#space-namespace').isVisible());
-  for (const table of ['#parts', '#page-kinds', '#write-bins', '#diff-keys']) {
+  for (const table of ['#parts', '#write-bins', '#page-kinds', '#diff-keys']) {
     await press('Tab', 'Space');
     assert.ok(await page.locator(table).isVisible(), table);
   }

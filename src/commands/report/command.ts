@@ -15,12 +15,17 @@ const FLAGS = {
     isRequired: true,
   },
   'show-keys': { kind: 'boolean', text: 'Name all keys, also those that are not Kubernetes objects' },
-  'hide-keys': { kind: 'boolean', text: 'Replace the names of keys, prefixes and namespaces with numbers' },
+  'hide-keys': { kind: 'boolean', text: 'Replace the names of keys, namespaces and members with numbers' },
   depth: {
     kind: 'integer',
     min: 0,
     default: '2',
     text: 'Group by prefixes of this many path segments; 0 means no limit',
+  },
+  'quota-backend-bytes': {
+    kind: 'integer',
+    isSize: true,
+    text: "Assume this quota (default: from the member's settings, or 2 GiB)",
   },
   'registry-prefix': SHARED_FLAGS['registry-prefix'],
   'wal-dir': SHARED_FLAGS['wal-dir'],
@@ -30,7 +35,7 @@ export const reportCommand = defineOperation({
   name: 'report',
   summary: 'Write an HTML report on a backup or a data directory',
   detail: [
-    'Writes one file that needs no network: the verdict and findings of snapshot verify, the next command, the space by prefix, kind and namespace, a map of the pages, the writes and the busiest keys. Values are never included.',
+    'Writes one file that needs no network: the verdict of verify, the member, the used share of its quota, the space by prefix, kind and namespace, the largest and the busiest keys, the writes, and a map of the pages. Values are never included.',
     'Kubernetes objects are named. Other keys can hold tokens or addresses, so only the prefixes that many of them share are shown.',
     'With a second input, it adds the differences from the first to the second. A damaged input also gets a report, and the exit code is then 3.',
   ],

@@ -1,9 +1,10 @@
 /** Chooses the one fact about space that explains the state of a database, for the top of a report. */
 import { plural } from '../../base/text/humanize.ts';
 import { sumBytes } from '../../inspect/space/rows.ts';
-import type { SpaceFigures } from './figures.ts';
+import type { Figures, SpaceFigures } from './figures.ts';
 import { type Content, type Markup, markup, sizeData } from './markup.ts';
 import type { Redaction } from './redaction.ts';
+import { countedBytes, countedParts, isNearQuota, quotaShareText } from './quota.ts';
 
 /** Share of the file from which one key is remarkable in any database, and from which it explains a full one. */
 const KEY_SHARE_MIN = { remarkable: 0.5, full: 0.25 };
@@ -13,16 +14,20 @@ const OTHER_SHARE_MIN = 0.75;
 /** A compaction that leaves this share of a full database does not help for long. */
 const REMAINING_SHARE_MIN = 0.8;
 
-/** Returns nothing for a database that is not full, unless one key takes most of it. */
-export function explainSpace(
-  space: SpaceFigures,
-  { isFull }: { isFull: boolean },
-  redaction: Redaction,
-): Content {
-  const { largest, total, rows } = space;
-  // The quota does not count the space behind the last page.
-  const parts = space.parts.filter(({ what }) => what !== 'preallocated');
-  const sizeBytes = parts.reduce((sum, { bytes }) => sum + bytes, 0);
+/** Returns nothing for a database that is far from its quota, unless one key takes most of it. */
+export function explainState({ verified, space, quota }: Figures, redaction: Redaction): Content {
+  if (typeof space !== 'object') return false;
+  const hasAlarm = verified.facts.alarms?.includes('NOSPACE') ?? false;
+  if (hasAlarm || !isNearQuota(space, quota)) return explainSpace(space, { isFull: hasAlarm }, redaction);
+  const share = `${quotaShareText(space, quota)} of ${quota.isAssumed ? "etcd's default" : 'its'} quota`;
+  return markup`The database has reached ${share}. ${explainSpace(space, { isFull: true }, redaction)}`;
+}
+
+function explainSpace(space: SpaceFigures, { isFull }: { isFull: boolean }, redaction: Redaction): Content {
+  const { total, rows } = space;
+  const [largest] = space.largest;
+  const parts = countedParts(space);
+  const sizeBytes = countedBytes(space);
   const share = (bytes: number): Markup =>
     markup`${Math.round((100 * bytes) / sizeBytes)} % of the database, ${sizeData(bytes)}`;
   const keyShare = largest ? sumBytes(largest) / sizeBytes : 0;

@@ -18,6 +18,7 @@ import { verifyOpened, verifySnapshot } from '../../check/verify-input.ts';
 import { unreadableReport, withRecoverCommand, withRepairAdvice } from '../../check/repair-advice.ts';
 import { SharedPrefixes } from './shared-prefixes.ts';
 import { ROWS_SHOWN, type Usage, UsageTally } from './usage.ts';
+import { findQuota, type Quota } from './quota.ts';
 
 const CHANGES_SHOWN = 100;
 
@@ -28,6 +29,8 @@ export interface FigureOptions {
   registryPrefix?: string | undefined;
   /** WAL directory of the first input, if it is outside the member directory. */
   walDir?: string | undefined;
+  /** Quota of the member. 0 is 2 GiB, and a negative value disables it. Defaults to that of this host's etcd if it uses the first input, or else to 2 GiB. */
+  quotaBackendBytes?: number | undefined;
 }
 
 /** The figures of a section, or the code of the error that prevented them. */
@@ -48,6 +51,7 @@ export interface Figures {
   verified: VerifyReport;
   space: SectionFigures<SpaceFigures>;
   pages: SectionFigures<PageMap>;
+  quota: Quota;
   /** The SHA-256 in hex, and the file that it is of. Absent if that file is unreadable, is a LevelDB, or has changed. */
   digest?: { sha256: string; subject: 'file' | 'database' } | undefined;
   other?: Pick<Figures, 'verified' | 'digest'> & { diff: SectionFigures<DiffFigures> };
@@ -66,7 +70,8 @@ export async function gatherFigures(
   await using context = sharingInputs(outer);
   const { other, walDir, depth = 2, registryPrefix } = options;
   const grouping: GroupingOptions = { by: 'prefix', depth, registryPrefix };
-  const figures = await inspect(path, { grouping, walDir }, context);
+  const quota = findQuota(path, options.quotaBackendBytes, context);
+  const figures = { ...(await inspect(path, { grouping, walDir }, context)), quota };
   if (figures.verified.totalBytes === 0) assertAccessible(figures.verified);
   if (other === undefined) return figures;
   const verified = await verifySnapshot(other, {}, context);
@@ -83,7 +88,9 @@ interface Inspection {
   walDir: string | undefined;
 }
 
-async function inspect(path: string, options: Inspection, context: Context): Promise<Figures> {
+type InputFigures = Omit<Figures, 'quota' | 'other'>;
+
+async function inspect(path: string, options: Inspection, context: Context): Promise<InputFigures> {
   try {
     using input = await openInput(path, options, context);
     return await inspectOpened(input, options);
@@ -94,7 +101,7 @@ async function inspect(path: string, options: Inspection, context: Context): Pro
   }
 }
 
-async function inspectOpened(input: OpenedInput, { grouping, walDir }: Inspection): Promise<Figures> {
+async function inspectOpened(input: OpenedInput, { grouping, walDir }: Inspection): Promise<InputFigures> {
   const hashing = attempt(hashInput(input));
   let verifying: Promise<VerifyReport> | undefined;
   const verify = (follower?: WalkFollower): Promise<VerifyReport> =>

@@ -1,71 +1,58 @@
 /** Renders a report as one HTML document. The document has no script and loads nothing. */
 import { createHash } from 'node:crypto';
+import { join, relative } from 'node:path';
 import { latin1 } from '../../base/bytes/order.ts';
-import { plural, withCommas } from '../../base/text/humanize.ts';
+import { joinWithAnd, plural, withCommas } from '../../base/text/humanize.ts';
 import { argument, sh } from '../../base/text/shell.ts';
 import { formatTime } from '../../base/text/time.ts';
 import { adviceSteps } from '../../check/advice.ts';
 import { countsAsDamage, worstOutcome } from '../../check/outcome.ts';
-import { type Facts, hasLayer, type VerifyReport } from '../../check/report.ts';
+import { type VerifyReport } from '../../check/report.ts';
 import { describeVerifyVerdict, listVerdictLimits } from '../../check/verdict-text.ts';
-import { describeCode } from '../../errors.ts';
+import { describeCode, type Finding } from '../../errors.ts';
 import { isDirectoryKind } from '../../datadir/paths.ts';
 import { CHANGES, type ChangeCounts, countChanges } from '../../inspect/diff/group-counts.ts';
 import { VERSION } from '../../version.ts';
-import { explainSpace } from './explanation.ts';
 import type { SectionFigures, DiffFigures, Figures } from './figures.ts';
-import { collapsed, type Content, countData, htmlTable, Markup, markup, sizeData } from './markup.ts';
+import { collapsed, type Content, countData, htmlTable, Markup, markup } from './markup.ts';
 import { pagesSection } from './pages-section.ts';
 import type { Redaction, ShownNames } from './redaction.ts';
 import { SHARING_KEYS_MIN } from './shared-prefixes.ts';
-import { busiestSection, spaceSection, writesSection } from './space-sections.ts';
+import { busiestSection, largestSection, spaceSection } from './space-sections.ts';
 import { STYLESHEET } from './stylesheet.ts';
+import { explainState } from './explanation.ts';
+import { factsSection } from './facts-section.ts';
+import { writesSection } from './writes-section.ts';
 
 const FINDINGS_SHOWN = 50;
 const FINDINGS_EXPANDED = 5;
 const AUTH_CHANGES_SHOWN = 50;
 
-const FACTS = {
-  revision: 'revision',
-  compactRevision: 'compacted at',
-  keys: 'keys',
-  records: 'records',
-  leases: 'leases',
-  members: 'members',
-  consistentIndex: 'consistent index',
-} satisfies Partial<Record<keyof Facts, string>>;
-
 const NAME_NOTES: Record<ShownNames, string> = {
   all: '',
   common: ` It names Kubernetes objects, and prefixes with ${SHARING_KEYS_MIN} keys or more. Numbers replace other names; --show-keys shows them.`,
-  none: ' Numbers replace the names of keys, prefixes and namespaces.',
+  none: ' Numbers replace the names of keys, prefixes, namespaces and members.',
 };
 
-export function renderPage(
-  { verified, space, pages, other, digest }: Figures,
-  redaction: Redaction,
-  nowMs: number,
-): string {
+export function renderPage(figures: Figures, redaction: Redaction, nowMs: number): string {
+  const { verified, space, pages, other, digest } = figures;
   const hash = createHash('sha256').update(STYLESHEET).digest('base64');
   const policy = `default-src 'none'; style-src 'sha256-${hash}'; base-uri 'none'; form-action 'none'`;
   const sections: Array<[id: string, title: string, content: Content]> = [
     ['space', 'Space', ifRead(space, (read) => spaceSection(read, redaction))],
-    ['pages', 'Pages', ifRead(pages, pagesSection)],
-    ['writes', 'Writes', ifRead(space, writesSection)],
+    ['largest', 'Largest keys', ifRead(space, (read) => largestSection(read, redaction))],
     ['busiest', 'Busiest keys', ifRead(space, (read) => busiestSection(read, redaction))],
+    ['writes', 'Writes', ifRead(space, writesSection)],
+    ['pages', 'Pages', ifRead(pages, pagesSection)],
   ];
   if (other) sections.push(['differences', 'Differences', differences(verified, other, redaction)]);
   if (verified.findings.length > 0) sections.unshift(['findings', 'Findings', findings(verified, redaction)]);
-  const isFull = verified.facts.alarms?.includes('NOSPACE') ?? false;
   const firstFinding = (report: VerifyReport): Content => {
     const damage = report.findings.find(countsAsDamage);
     return damage !== undefined && markup`The first finding: ${redaction.finding(damage).message}.`;
   };
-  const explanation =
-    firstFinding(verified) || (typeof space === 'object' && explainSpace(space, { isFull }, redaction));
-  // A good second input is described in the section on the differences.
-  const isRemarkable = other && other.verified.damageCount + listVerdictLimits(other.verified).length > 0;
-  const inputs = isRemarkable ? [verified, other.verified] : [verified];
+  const explanation = firstFinding(verified) || explainState(figures, redaction);
+  const inputs = other && isRemarkable(other.verified) ? [verified, other.verified] : [verified];
   const date = formatTime(Math.floor(nowMs / 1000) * 1000);
   const page = markup`<!doctype html><html lang="en"><head><meta charset="utf-8">
     <meta http-equiv="Content-Security-Policy" content="${new Markup(policy)}">
@@ -74,14 +61,17 @@ export function renderPage(
     <header><h1><small>etcdkit ${VERSION} report, <time>${date}</time></small> ${verified.path}</h1>
     <nav aria-label="Sections">${sections.map(([id, title]) => markup`<a href="#${id}">${title}</a>`)}</nav>
     ${digest && markup`<p class="note" id="digest">SHA-256 of the ${digest.subject}: <code>${digest.sha256}</code></p>`}</header>
-    <main>${inputs.map((input) => verdict(input, input === verified ? explanation : markup`The second input, ${input.path}. ${firstFinding(input) || 'Only a report on it alone shows its space.'}`))}${facts(verified)}
-    ${verified.verdict === 'DAMAGED' && markup`<p class="note">The figures below count only the readable data.</p>`}
+    <main>${inputs.map((input) => verdict(input, input === verified ? explanation : markup`The second input, ${input.path}. ${firstFinding(input) || 'Only a report on it alone shows its space.'}`))}${factsSection(figures, redaction)}
     ${sections.map(([id, title, content]) => markup`<section id="${id}"><h2>${title}</h2>${content}</section>`)}
     </main><footer>This report holds no values.${NAME_NOTES[redaction.shown]}
-    ${isDirectoryKind(verified.kind) && ' Space, pages, writes and busiest keys describe the database without the WAL.'}
+    ${isDirectoryKind(verified.kind) && ' Space, keys, writes and pages describe the database without the WAL.'}
     </footer></body></html>`;
   return `${page.text}\n`;
 }
+
+/** Returns whether a second input belongs at the top. Otherwise the section on the differences has its verdict. */
+const isRemarkable = (report: VerifyReport): boolean =>
+  report.damageCount + listVerdictLimits(report).length > 0;
 
 function ifRead<T extends object>(figures: SectionFigures<T>, render: (figures: T) => Markup): Markup {
   if (typeof figures === 'object') return render(figures);
@@ -89,7 +79,7 @@ function ifRead<T extends object>(figures: SectionFigures<T>, render: (figures: 
 }
 
 function verdict(report: VerifyReport, explanation?: Content): Markup {
-  const { kind, damageCount, layers, starts } = report;
+  const { damageCount, layers } = report;
   const [word, ...limit] = describeVerifyVerdict(report).split(', ');
   const tone = listVerdictLimits(report).length > 0 ? 'failed' : worstOutcome([report]);
   const next = adviceSteps(report.next).map(({ text, commands }, at) => [
@@ -97,35 +87,17 @@ function verdict(report: VerifyReport, explanation?: Content): Markup {
     text && commands.length > 0 ? `${text}: ` : text,
     commands.map((command) => markup`<code class="command">${command}</code>`),
   ]);
-  const checked = layers
-    .filter(
-      ({ layer, status, fatal, lossy }) =>
-        status !== 'skipped' && (hasLayer(kind, layer) || fatal + lossy > 0),
-    )
-    .map(({ layer, status, fatal, lossy }) => {
-      const state =
-        fatal + lossy > 0 ? plural(fatal + lossy, 'finding') : status === 'checked' ? 'ok' : status;
-      return `${layer}: ${state}`;
-    });
-  const versions = starts.map(
-    ({ version, obstacle }) => `etcd ${version} ${obstacle === undefined ? 'can' : 'cannot'} start`,
-  );
+  const incomplete = layers.filter(({ status }) => status === 'incomplete').map(({ layer }) => layer);
   return markup`<div class="verdict ${tone}">
     <p><strong>${word}</strong> <span>${[...limit, ...(damageCount > 0 ? [plural(damageCount, 'finding')] : [])].join(', ')}</span></p>
-    <div>${explanation && markup`<p id="explanation">${explanation}</p>`}<p>Next: ${next}</p><p class="note">${[...checked, ...versions].join(' · ')}</p></div></div>`;
+    <div>${explanation && markup`<p id="explanation">${explanation}</p>`}<p>${report.next.step?.kind === 'start' ? 'etcd can start from it.' : markup`Next: ${next}`}</p>
+    ${report.verdict === 'DAMAGED' && markup`<p class="note">${incomplete.length > 0 && `The damage has prevented a full check of the ${joinWithAnd(incomplete)}. `}The figures count only the readable data.</p>`}</div></div>`;
 }
 
-function facts({ kind, facts, totalBytes }: VerifyReport): Content {
-  if (totalBytes === 0) return false;
-  const fact = (label: string, value: Content): Markup =>
-    markup`<div><dt>${label}</dt><dd>${value}</dd></div>`;
-  const numbers = Object.entries(FACTS).map(([name, label]) => {
-    const value = facts[name as keyof typeof FACTS];
-    return typeof value === 'number' && fact(label, countData(value));
-  });
-  // A damaged version field can hold other stored bytes.
-  const version = /^\d+\.\d+\.\d+/.exec(String(facts.clusterVersion))?.[0];
-  return markup`<dl id="facts">${fact(kind, sizeData(totalBytes))}${numbers}${version && fact('cluster version', version)}</dl>`;
+/** Leaves out the path of the input, which the page has already named. */
+function withoutFile({ where: { file, ...place }, ...finding }: Finding, path: string): Finding {
+  const rest = file?.startsWith(join(path, '/')) ? relative(path, file) : file;
+  return { ...finding, where: rest === undefined || file === path ? place : { ...place, file: rest } };
 }
 
 function findings({ path, findings, layers }: VerifyReport, redaction: Redaction): Markup {
@@ -134,8 +106,8 @@ function findings({ path, findings, layers }: VerifyReport, redaction: Redaction
     .toSorted((a, b) => Number(a.severity === 'note') - Number(b.severity === 'note'))
     .slice(0, FINDINGS_SHOWN)
     .map((finding) => {
-      const { message, place } = redaction.finding(finding);
-      return markup`<li><b class="${finding.severity === 'note' ? 'note' : 'bad'}">${finding.severity}</b>
+      const { message, place } = redaction.finding(withoutFile(finding, path));
+      return markup`<li><b class="${countsAsDamage(finding) ? 'bad' : 'note'}">${countsAsDamage(finding) ? 'fault' : 'note'}</b>
         <div><code>${finding.code}</code> ${message}<p class="note">${place}</p></div></li>`;
     });
   const list = (shown: Markup[]): Markup => markup`<ul class="findings">${shown}</ul>`;
@@ -152,8 +124,8 @@ function differences(
 ): Markup {
   const { verified, digest, diff } = other;
   const isSound = worstOutcome([first, verified]) === 'good';
-  return markup`<p class="note">From ${first.path} to ${verified.path}. The verdict on the second input:</p>
-    ${verdict(verified)}${verified.findings.length > 0 && findings(verified, redaction)}
+  return markup`<p class="note">From the first input to ${isRemarkable(verified) ? 'the second' : `${verified.path}, which is ${describeVerifyVerdict(verified)}`}.</p>
+    ${verified.findings.length > 0 && findings(verified, redaction)}
     ${digest && markup`<p class="note">SHA-256 of its ${digest.subject}: <code>${digest.sha256}</code></p>`}
     ${!isSound && markup`<p class="bad">An input is not known to be good, so differences can be false or hidden.</p>`}
     ${ifRead(diff, (read) => markup`${changes(read, redaction)}${authChanges(read, redaction)}`)}

@@ -9,9 +9,9 @@ import { BUCKETS } from '../../store/schema/buckets.ts';
 import { CLUSTER_WIDE, NO_OBJECT } from '../../inspect/keys/grouping.ts';
 import type { Figures } from './figures.ts';
 
-export type NameType = 'key' | 'prefix' | 'kind' | 'namespace' | 'user' | 'role';
+export type NameType = 'key' | 'prefix' | 'kind' | 'namespace' | 'user' | 'role' | 'member';
 
-/** The names that a report shows. `common` stands for Kubernetes objects, and the prefixes that many keys share. */
+/** The names that a report shows. `common` stands for members, Kubernetes objects, and the prefixes that many keys share. */
 export type ShownNames = 'all' | 'common' | 'none';
 
 const NAME_LENGTH_MAX = 160;
@@ -63,6 +63,7 @@ export class Redaction {
 
   #isShown(type: NameType, name: string): boolean {
     if (this.shown !== 'common') return this.shown === 'all';
+    if (type === 'member') return true;
     const isObject = (key: string): boolean =>
       this.#isKubernetes && parseRegistryKey(key, this.#registryPrefix) !== undefined;
     if (type === 'key') return isObject(name);

@@ -15,7 +15,7 @@ import { Redaction } from './redaction.ts';
 export interface ReportOptions extends RunOptions, FigureOptions {
   /** Path of the HTML file, which must not exist. */
   output: string;
-  /** Replaces the names of keys, prefixes, namespaces and custom resources with numbers. */
+  /** Replaces the names of keys, prefixes, namespaces, custom resources and members with numbers. */
   hideKeys?: boolean | undefined;
   /** Names all keys, users and roles. By default only Kubernetes objects, and the prefixes that many keys share, are named. */
   showKeys?: boolean | undefined;

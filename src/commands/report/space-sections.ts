@@ -1,12 +1,12 @@
-/** The sections of a report on space, writes and busiest keys. */
-import { humanizeBytes, plural, withCommas } from '../../base/text/humanize.ts';
-import { sumBytes, type SpaceSums } from '../../inspect/space/rows.ts';
+/** The sections of a report on space, and on the largest and the busiest keys. */
+import { withCommas } from '../../base/text/humanize.ts';
+import { type SpaceRow, type SpaceSums, sumBytes } from '../../inspect/space/rows.ts';
 import { forecastText } from './explanation.ts';
 import type { SpaceFigures } from './figures.ts';
 import { collapsed, type Content, countData, htmlTable, type Markup, markup, sizeData } from './markup.ts';
 import type { NameType, Redaction } from './redaction.ts';
 import { drawTreemap, type Tile } from './treemap.ts';
-import type { Groups, ObjectGroups, WriteBin } from './usage.ts';
+import type { Groups, ObjectGroups } from './usage.ts';
 
 const SUM_HEADINGS = ['size', 'live', 'history', 'keys', 'revisions'];
 
@@ -87,51 +87,18 @@ function view(
     ${collapsed(`Table by ${type}`, htmlTable(`space-${type}`, [type, ...SUM_HEADINGS], table))}</div>`;
 }
 
-export function busiestSection({ busiest }: SpaceFigures, redaction: Redaction): Markup {
-  if (busiest.length === 0) return markup`<p class="note">No keys were found.</p>`;
-  const rows = busiest.map((row) => [
+export const largestSection = ({ largest }: SpaceFigures, redaction: Redaction): Markup =>
+  keysTable('largest-keys', 'The keys that take the most space, with their history.', largest, redaction);
+
+export const busiestSection = ({ busiest }: SpaceFigures, redaction: Redaction): Markup =>
+  keysTable('busiest-keys', 'The keys with the most stored revisions.', busiest, redaction);
+
+function keysTable(id: string, note: string, keys: readonly SpaceRow[], redaction: Redaction): Markup {
+  if (keys.length === 0) return markup`<p class="note">No keys were found.</p>`;
+  const rows = keys.map((row) => [
     redaction.name('key', row.name),
     countData(row.recordCount),
     ...[sumBytes(row), row.liveBytes].map(sizeData),
   ]);
-  return markup`<p class="note">The keys with the most stored revisions.</p>
-    ${htmlTable('busiest-keys', ['key', 'revisions', 'size', 'live'], rows)}`;
-}
-
-const BYTES_BASE = 112;
-const DELETES_BASE = 172;
-
-const rangeText = ({ from, to }: WriteBin): string => (from === to ? String(from) : `${from}–${to}`);
-
-export function writesSection({ writes }: SpaceFigures): Markup {
-  const [first, last] = [writes[0], writes.at(-1)];
-  if (!first || !last) return markup`<p class="note">No writes after the last compaction were found.</p>`;
-  const step = 100 / writes.length;
-  const series = (type: string, base: number, height: number, of: (bin: WriteBin) => number): Markup => {
-    const most = Math.max(...writes.map(of));
-    const show = type === 'leaf' ? humanizeBytes : (count: number) => plural(count, 'deletion');
-    const bars = writes.map((bin, i) => {
-      const size = Math.max(1, (height * of(bin)) / most);
-      return (
-        of(bin) > 0 &&
-        markup`<rect class="${type}" x="${i * step}%" y="${base - size}" width="${step * 0.85}%" height="${size}"><title>revision ${rangeText(bin)}: ${show(of(bin))}</title></rect>`
-      );
-    });
-    return markup`<text y="${base - height - 6}">${type === 'leaf' ? 'Bytes written' : 'Deleted keys'}</text>
-      <text x="100%" y="${base - height - 6}" text-anchor="end">highest bar: ${show(most)}</text>
-      ${bars}<line class="axis" x2="100%" y1="${base}" y2="${base}"/>`;
-  };
-  const rows = writes.map((bin) => [
-    rangeText(bin),
-    countData(bin.putCount),
-    countData(bin.deleteCount),
-    sizeData(bin.bytes),
-  ]);
-  return markup`<p class="note">Since the last compaction, ${plural(first.to - first.from + 1, 'revision')} in each bar.</p>
-    <svg class="chart" height="${DELETES_BASE + 20}" role="img" aria-label="Writes by revision">
-    ${series('leaf', BYTES_BASE, 92, (bin) => bin.bytes)}
-    ${series('branch', DELETES_BASE, 34, (bin) => bin.deleteCount)}
-    <text y="${DELETES_BASE + 16}">revision ${first.from}</text>
-    <text x="100%" y="${DELETES_BASE + 16}" text-anchor="end">${last.to}</text></svg>
-    ${collapsed('Table of the writes', htmlTable('write-bins', ['revisions', 'puts', 'deletions', 'size'], rows))}`;
+  return markup`<p class="note">${note}</p>${htmlTable(id, ['key', 'revisions', 'size', 'live'], rows)}`;
 }

@@ -46,8 +46,8 @@ code { font: 13px ui-monospace, monospace }
 main { display: grid; grid-template-columns: repeat(2, minmax(0, 1fr)); gap: 12px }
 main > * { grid-column: 1 / -1; padding: 14px 20px; background: var(--card); border: 1px solid var(--line);
   border-radius: 8px }
-@media (min-width: 800px) { #pages, #writes { grid-column: auto } }
-section > * + *, section > .verdict { margin-top: 8px }
+@media (min-width: 800px) { #largest, #busiest, #writes, #pages { grid-column: auto } }
+section > * + * { margin-top: 8px }
 section > h2 + .note { margin-top: 0 }
 footer { margin-top: 12px }
 .note, footer, dt, thead { color: var(--note) }
@@ -65,7 +65,10 @@ footer { margin-top: 12px }
 .command { display: block; margin: 5px 0; padding: 6px 10px; background: var(--page); border-radius: 5px;
   user-select: all }
 dl { display: flex; flex-wrap: wrap; gap: 8px 28px; justify-content: space-between }
+dl:first-child:not(:last-child) { justify-content: start; column-gap: 64px }
+dl + dl { margin-top: 10px; padding-top: 10px; border-top: 1px solid var(--line) }
 dd { font-size: 18px; font-weight: 600 }
+dd.note { font-size: 13px; font-weight: 400 }
 ul { list-style: none }
 .findings li { display: flex; gap: 12px; padding: 5px 0; border-top: 1px solid var(--line) }
 .findings b { flex: 0 0 52px }

@@ -1,4 +1,4 @@
-/** Collects the Kubernetes groups, the busiest keys and the writes by revision while `du` walks the records. */
+/** Collects the Kubernetes groups, the largest and the busiest keys, and the writes while `du` walks the records. */
 import { knownPrefixOf, parseRegistryKey, registryRoot } from '../../format/kube/registry.ts';
 import type { State } from '../../recovery/state.ts';
 import type { KeyEntry } from '../../store/mvcc/key-directory.ts';
@@ -19,26 +19,17 @@ import {
 } from '../../inspect/space/rows.ts';
 import { NameMap } from '../../base/text/name-map.ts';
 import { SharedPrefixes } from './shared-prefixes.ts';
+import { type Writes, WriteTally } from './writes.ts';
 
 /** Number of rows in a table of groups. */
 export const ROWS_SHOWN = 20;
 const KEYS_SHOWN = 10;
 const PAIRS_SHOWN = 200;
-const BINS_MAX = 60;
 const PENDING_MAX = 50_000;
 
 export interface Groups {
   rows: SpaceRow[];
   others: OtherRows;
-}
-
-/** The writes of an inclusive range of revisions. */
-export interface WriteBin {
-  from: number;
-  to: number;
-  putCount: number;
-  deleteCount: number;
-  bytes: number;
 }
 
 export interface ObjectGroups {
@@ -51,12 +42,12 @@ export interface ObjectGroups {
 export interface Usage {
   /** Undefined if no key is of a built-in Kubernetes kind, or if there are too many groups for exact sums. */
   objects: ObjectGroups | undefined;
-  /** The key whose records take the most bytes. */
-  largest: SpaceRow | undefined;
+  /** The keys whose records take the most bytes. */
+  largest: SpaceRow[];
   /** The keys with the most stored records. */
   busiest: SpaceRow[];
   /** The writes since the last compaction. */
-  writes: WriteBin[];
+  writes: Writes;
   /** The prefixes that many keys share. */
   sharedPrefixes: string[];
   /** Whether there is a Namespace. Every Kubernetes has one, and another program can use a folder such as `/registry/services`. */
@@ -70,6 +61,16 @@ interface PairSums {
 }
 
 const bySize = (limit: number): LargestRows => new LargestRows({ limit, weigh: sumBytes, isOnce: false });
+
+const countRecords = ({ recordCount }: SpaceSums): number => recordCount;
+
+/** Adds a key to the sorted `rows`, if it is among the heaviest. */
+function keepTop(rows: SpaceRow[], name: string, sums: SpaceSums, weigh: (sums: SpaceSums) => number): void {
+  const lightest = rows[KEYS_SHOWN - 1];
+  if (lightest && weigh(sums) <= weigh(lightest)) return;
+  rows.push({ name, ...sums });
+  rows.sort((a, b) => weigh(b) - weigh(a)).splice(KEYS_SHOWN);
+}
 
 export class UsageTally implements SpaceObserver {
   readonly lead: LeadingWalk;
@@ -86,11 +87,9 @@ export class UsageTally implements SpaceObserver {
   /** The pending sums by folder. Parsing every key would take longer than reading the file. */
   readonly #folders = new NameMap<PairSums>();
   readonly #busiest: SpaceRow[] = [];
-  readonly #bins: WriteBin[] = [];
+  readonly #largest: SpaceRow[] = [];
   readonly #prefixes: SharedPrefixes;
-  #largest: SpaceRow | undefined;
-  #first = 0;
-  #binWidth = 1;
+  #writes: WriteTally | undefined;
   #isKubernetes = false;
   #hasNamespaces = false;
 
@@ -101,36 +100,20 @@ export class UsageTally implements SpaceObserver {
     this.#root = registryPrefix === undefined ? undefined : registryRoot(registryPrefix);
   }
 
-  readonly begin = ({ revision, compactRevision }: State): void => {
-    this.#bins.length = 0;
-    // The first write to an empty store has revision 2.
-    this.#first = Math.max(compactRevision, 1) + 1;
-    this.#binWidth = Math.max(1, Math.ceil((revision - this.#first + 1) / BINS_MAX));
-    for (let from = this.#first; from <= revision; from += this.#binWidth) {
-      const to = Math.min(from + this.#binWidth - 1, revision);
-      this.#bins.push({ from, to, putCount: 0, deleteCount: 0, bytes: 0 });
-    }
+  readonly begin = (state: State): void => {
+    this.#writes = new WriteTally(state, (key) => this.#isInRegistry(key));
   };
 
-  readonly record = ({ main, isTombstone }: RecordView, size: number): void => {
-    if (main < this.#first) return;
-    const bin = this.#bins[Math.floor((main - this.#first) / this.#binWidth)];
-    if (!bin) return;
-    bin.bytes += size;
-    if (isTombstone) bin.deleteCount++;
-    else bin.putCount++;
+  readonly record = (record: RecordView, size: number, bytes: Uint8Array): void => {
+    this.#writes!.add(record, size, bytes);
   };
 
   readonly key = (entry: KeyEntry): void => {
     const sums = measureKey(entry);
     addSums(this.#findPair(entry.key).sums, sums);
     this.#prefixes.add(entry.key);
-    if (!this.#largest || sumBytes(sums) > sumBytes(this.#largest))
-      this.#largest = { name: entry.key, ...sums };
-    const busiest = this.#busiest;
-    if (sums.recordCount <= (busiest[KEYS_SHOWN - 1]?.recordCount ?? 0)) return;
-    busiest.push({ name: entry.key, ...sums });
-    busiest.sort((a, b) => b.recordCount - a.recordCount).splice(KEYS_SHOWN);
+    keepTop(this.#largest, entry.key, sums, sumBytes);
+    keepTop(this.#busiest, entry.key, sums, countRecords);
   };
 
   readonly pages = (survey: PageSurvey): void => {
@@ -143,16 +126,18 @@ export class UsageTally implements SpaceObserver {
       objects: this.#objects(),
       largest: this.#largest,
       busiest: this.#busiest,
-      writes: this.#bins,
+      writes: this.#writes!.finish(),
       sharedPrefixes: this.#prefixes.list(),
       hasNamespaces: this.#hasNamespaces,
     };
   }
 
+  #isInRegistry(key: string): boolean {
+    return this.#root === undefined ? knownPrefixOf(key) !== undefined : key.startsWith(this.#root);
+  }
+
   #findPair(key: string): PairSums {
-    const isInRegistry =
-      this.#root === undefined ? knownPrefixOf(key) !== undefined : key.startsWith(this.#root);
-    const folder = isInRegistry ? key.slice(0, key.lastIndexOf('/') + 1) : '';
+    const folder = this.#isInRegistry(key) ? key.slice(0, key.lastIndexOf('/') + 1) : '';
     const known = this.#folders.get(folder);
     if (known) return known;
     if (this.#pending.weight + this.#folders.weight >= PENDING_MAX) this.#flush();

@@ -61,8 +61,8 @@ export interface PageBytes {
 /** A callback that receives each readable leaf once. */
 export type LeafObserver = (bucket: Bucket, leaf: Page) => void;
 
-/** A callback that receives each record that has a key, with the size of its row in bytes. */
-export type RecordObserver = (record: RecordView, size: number) => void;
+/** A callback that receives each record that has a key, with the size of its row, and the bytes that it refers to. */
+export type RecordObserver = (record: RecordView, size: number, bytes: Uint8Array) => void;
 
 export interface PageMeasureOptions {
   report: FindingSink;
@@ -163,7 +163,7 @@ export class PageMeasure {
       else if (!record.isEmpty) {
         row.size = end - keyStart;
         keys.add(record, row);
-        this.#onRecord?.(record, row.size);
+        this.#onRecord?.(record, row.size, leaf.bytes);
       }
     }
   }

@@ -12,6 +12,7 @@ const TESTS = flagEffectTests(
     'show-keys': ['report backup.db -o -', '--show-keys', /key5/],
     'hide-keys': ['report k8s.db -o -', '--hide-keys', /kube-system/],
     depth: ['report k8s.db -o -', '--depth 1', />\/registry\/pods\/</],
+    'quota-backend-bytes': ['report k8s.db -o -', '--quota-backend-bytes 700kB', /of 700 kB/],
     'registry-prefix': ['report k8s.db -o -', '--registry-prefix /other', /space-namespace/],
     'wal-dir': ['report data -o a.html', '--wal-dir absent', /^exit 0/],
     quiet: ['report backup.db -o a.html', '--quiet', /^wrote/m],

@@ -59,11 +59,11 @@ test('report names the objects of Kubernetes, but not keys that only look like t
   assert.doesNotMatch(await renderReport(folder, 'other.db'), /SECRET/);
 });
 
-test('report lists only the checks that the input has', async (t) => {
+test('report names only the checks that damage has cut short', async (t) => {
   const folder = new Folder(t);
-  const listChecks = async (input: string): Promise<string> =>
-    [...(await renderReport(folder, input)).matchAll(/([\w-]+): ok\b/g)].map(([, layer]) => layer).join();
-  assert.equal(await listChecks('backup.db'), 'SHA-256,pages,history,schema');
-  assert.equal(await listChecks('data'), 'pages,history,schema,WAL');
-  assert.equal(await listChecks('data/member/snap/db'), 'pages,history,schema');
+  for (const input of ['backup.db', 'data', 'data/member/snap/db'])
+    assert.doesNotMatch(await renderReport(folder, input), /full check|: ok\b|cannot start/, input);
+  const keys = Array.from({ length: 500 }, (_, i) => `key-${i}`);
+  folder.write('hole.db', Buffer.from(encodeBackup(keys)).fill(0, 5 * 4096, 6 * 4096));
+  assert.match(await renderReport(folder, 'hole.db', 3), /has prevented a full check of the history\./);
 });

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
-import { existsSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { cpSync, existsSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { gzipSync } from 'node:zlib';
@@ -15,6 +15,7 @@ import { fixture, memberDir } from '../../support/fixtures.ts';
 import { expectedKeys, kubernetesDatabase, storedValues } from '../../support/kubernetes.ts';
 import { copyMember } from '../../support/member-copy.ts';
 import { scratch } from '../../support/scratch.ts';
+import { hostTree } from '../../support/host-trees.ts';
 
 const PAGE = 4096;
 const folder = scratch({ after });
@@ -59,6 +60,15 @@ function tableOf(html: string, id: string): Array<Array<string | number>> {
         figure === undefined ? unescaped(label!) : Number(figure),
       ),
     );
+}
+
+/** Returns the value of a fact, and its note. */
+function factOf(html: string, label: string): string[] | undefined {
+  const [, values] = new RegExp(`<dt>${label}</dt>(.*?)</div>`).exec(html) ?? [];
+  return values
+    ?.split('</dd>')
+    .slice(0, -1)
+    .map((value) => unescaped(value.replaceAll(/<[^>]*>/g, '')));
 }
 
 async function jsonOf<T>(...args: string[]): Promise<T> {
@@ -130,6 +140,13 @@ for (const [name, path] of Object.entries(INPUTS)) {
     );
     assert.equal(tableOf(html, 'busiest-keys')[0]![0], busiest.rows[0]!.name);
 
+    const largest = await jsonOf<DuResult>('du', path, '--top', '10');
+    assert.deepEqual(
+      tableOf(html, 'largest-keys').map((row) => row[2]),
+      largest.rows.map((row) => row.sizeBytes),
+    );
+    assert.equal(tableOf(html, 'largest-keys')[0]![0], largest.rows[0]!.name);
+
     const { total: written } = await jsonOf<DuResult>('du', path, '--top', '1', '--top-by', 'churn');
     const bins = tableOf(html, 'write-bins');
     assert.equal(sum(bins.flatMap((bin) => bin.slice(1, 3))), written.recordCount);
@@ -164,6 +181,86 @@ test('counts each write in the bar of its revision', async () => {
     [bins[0]!.slice(0, 3), bins.at(-1)!.slice(0, 3), bins.length],
     [['2–4', 3, 0], ['122–123', 1, 1], 41],
   );
+});
+
+const START_MS = Date.parse('2026-03-02T09:00:00Z');
+
+function renewal(main: number, second: number, node = 'a'): Pair {
+  const spec = { renewTime: new Date(START_MS + 1000 * second).toISOString() };
+  const value = JSON.stringify({ apiVersion: 'coordination.k8s.io/v1', kind: 'Lease', metadata: {}, spec });
+  return put(main, `/registry/leases/kube-node-lease/${node}${main}`, { value });
+}
+
+test('shows a burst of writes at its time, despite old times in objects and a wrong clock', async () => {
+  const old = JSON.stringify({
+    apiVersion: 'v1',
+    kind: 'Pod',
+    metadata: { creationTimestamp: '2020-01-01T00:00:00Z' },
+  });
+  const records = [put(2, '/registry/pods/a/old', { value: old })];
+  for (let second = 0; second < 600; second += 10) {
+    records.push(renewal(records.length + 2, second));
+    if (second === 100) records.push(renewal(records.length + 2, 90_000, 'wrong'));
+    for (let i = 0; second === 300 && i < 500; i++)
+      records.push(put(records.length + 2, `/registry/secrets/a/${i}`));
+  }
+  const html = await htmlOf(backupOf(records));
+  const bins = tableOf(html, 'write-bins');
+  assert.deepEqual(
+    [bins.length, bins[0]![0], bins.at(-1)![0]],
+    [60, '2026-03-02T09:00:00Z', '2026-03-02T09:09:50Z'],
+  );
+  assert.deepEqual(bins[30]!.slice(0, 2), ['2026-03-02T09:05:00Z', 501]);
+  assert.equal(sum(bins.map((bin) => bin[1])), records.length);
+  assert.equal(factOf(html, 'last write')?.[0], '2026-03-02T09:09:50Z');
+});
+
+test('shows the writes by revision if only a few of them have times', async () => {
+  const records = Array.from({ length: 100 }, (_, i) => (i < 5 ? renewal(i + 2, i) : put(i + 2, `key-${i}`)));
+  assert.equal(tableOf(await htmlOf(backupOf(records)), 'write-bins')[0]![0], '2–3');
+});
+
+test('names the member of a directory and the members of a backup, unless names are hidden', async () => {
+  const directory = INPUTS['a data directory'];
+  const { name, memberId } = (await jsonOf<VerifyResult>('verify', directory)).inputs[0]!.facts;
+  const [member, ids] = factOf(await htmlOf(directory, { showKeys: false }), 'member')!;
+  assert.ok(member!.startsWith(`${name} `) && ids!.includes(memberId!), `${member}, ${ids}`);
+  assert.match(factOf(await htmlOf(directory, { hideKeys: true }), 'member')![0]!, /^member 1 /);
+  const members = ['cp2', 'cp1'].map((name, i): Pair => [
+    text(`a${i}`),
+    text(JSON.stringify({ id: 0xa0 + i, peerURLs: [`http://${name}:2380`], name })),
+  ]);
+  const backup = fileOf(sealed(buildDatabase({ records: [put(2, 'a')], buckets: { members } })));
+  assert.equal(factOf(await htmlOf(backup), 'member')![0], 'one of cp1, cp2');
+  assert.doesNotMatch(await htmlOf(backup, { hideKeys: true }), /\bcp[12]\b/);
+});
+
+test('compares the size with the given quota, that of the host, or the default', async (t) => {
+  const assumed = await htmlOf(AFTER);
+  assert.match(factOf(assumed, 'quota')!.join('; '), /^under 1 % of 2.1 GB; etcd's default/);
+  assert.doesNotMatch(assumed, /id="explanation"|can start|cannot start|: ok/);
+  const near = await htmlOf(AFTER, { quotaBackendBytes: 700_000 });
+  assert.deepEqual(factOf(near, 'quota'), ['94 % of 700 kB']);
+  assert.match(near, /id="explanation">The database has reached 94 % of its quota\. Old revisions take/);
+  assert.deepEqual(factOf(await htmlOf(AFTER, { quotaBackendBytes: -1 }), 'quota'), ['disabled']);
+
+  const root = hostTree(t, {
+    'etc/systemd/system/etcd.service':
+      '[Service]\nExecStart=/usr/bin/etcd --data-dir /var/lib/etcd --quota-backend-bytes 8000000000\n',
+  });
+  const own = join(root, 'var/lib/etcd');
+  cpSync(INPUTS['a data directory'], own, { recursive: true });
+  const quotaOf = async (path: string): Promise<string> => {
+    const { stdout } = await runCommand(['report', path, '-o', '-'], { environment: { ETCDKIT_ROOT: root } });
+    return factOf(stdout, 'quota')!.join('; ');
+  };
+  assert.equal(await quotaOf(own), 'under 1 % of 8.0 GB');
+  assert.match(await quotaOf(INPUTS['a data directory']), /default/);
+});
+
+test('names the input in no finding', async () => {
+  const [findings] = /<ul class="findings">.*?<\/ul>/.exec(await htmlOf(DAMAGED))!;
+  assert.ok(findings.includes('page 101') && !findings.includes(DAMAGED), findings);
 });
 
 test('shows the figures of diff for a second input', async () => {
@@ -289,7 +386,14 @@ test('hides the names of keys, prefixes, namespaces and custom resources', async
   for (const name of names) assert.ok(shown.includes(name), name);
   const hidden = await htmlOf(BEFORE, { other: AFTER, hideKeys: true });
   assert.equal(findLeak(hidden, [...names, ...keys]), undefined);
-  for (const id of ['space-kind', 'space-namespace', 'space-prefix', 'busiest-keys', 'diff-groups']) {
+  for (const id of [
+    'space-kind',
+    'space-namespace',
+    'space-prefix',
+    'largest-keys',
+    'busiest-keys',
+    'diff-groups',
+  ]) {
     const [withNames, without] = [shown, hidden].map((html) => tableOf(html, id).map((row) => row.slice(1)));
     assert.deepEqual(without, withNames);
   }
