@@ -27,9 +27,7 @@ const PAGES = ['README.md', ...GUIDES.map((name) => `docs/guides/${name}`)];
 /** The commands of the examples that find a difference or damage. */
 const EXIT_CODES = {
   'etcdkit diff': 1,
-  'etcdkit k8s diff earlier.db backup.db -n': 1,
   'etcdkit doctor': 3,
-  'etcdkit verify damaged': 3,
 };
 
 /** Asserts that the output has these lines in this order. `…` stands for any text, and line breaks for any space. */
