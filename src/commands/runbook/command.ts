@@ -13,8 +13,9 @@ import { WORK_FLAG_NAMES } from '../../ui/shared-flags.ts';
 declare const EMBEDDED_RUNBOOKS: string | undefined;
 
 const LINK = /\[([^\]]+)\]\(([^)#]*)[^)]*\)/g;
-/** A block of code, or a heading, a paragraph or a list item. */
-const BLOCK = /^```[^]*?^```\n|^.+\n(?:(?!- ).+\n)*/gm;
+/** A block of code, or a heading, a table, a paragraph or a list item. */
+const BLOCK = /^```[^]*?^```\n|^.+\n(?:(?!- |\d+\. ).+\n)*/gm;
+const LIST_MARKER = /^(?:-|\d+\.) /;
 const NO_BREAK_SPACE = '\u00a0';
 const NAME_WIDTH = 20;
 
@@ -75,15 +76,19 @@ async function run({ operands: [name], flags }: CommandCall): Promise<void> {
 
 function readRunbook(name: string): RunbookItem {
   const markdown = PAGES.get(name)!;
-  const text = markdown.replaceAll(BLOCK, (block) => (/^(?:#|```)/.test(block) ? block : proseLines(block)));
-  return { name, title: /^# (.*)/.exec(markdown)![1]!, text };
+  return { name, title: /^# (.*)/.exec(markdown)![1]!, text: terminalText(markdown) };
+}
+
+/** Wraps the prose of a page. Headings, code and tables keep their lines. */
+export function terminalText(markdown: string): string {
+  return markdown.replaceAll(BLOCK, (block) => (/^(?:#|```|\|)/.test(block) ? block : proseLines(block)));
 }
 
 /** Wraps a paragraph or a list item for the terminal. Inline code stays on one line, so that it can be copied. */
 function proseLines(block: string): string {
   const sentences = withoutLinks(block.trimEnd().replaceAll(/\n */g, ' '));
   const unbroken = sentences.replaceAll(/`[^`]*`/g, (code) => code.replaceAll(' ', NO_BREAK_SPACE));
-  return wrapped('', unbroken, block.startsWith('- ') ? 2 : 0).replaceAll(NO_BREAK_SPACE, ' ');
+  return wrapped('', unbroken, LIST_MARKER.exec(block)?.[0].length ?? 0).replaceAll(NO_BREAK_SPACE, ' ');
 }
 
 /** Replaces each link with its text. A link to another runbook also gets the command that prints it. */

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { runbook } from '../../../src/commands/runbook/command.ts';
+import { runbook, terminalText } from '../../../src/commands/runbook/command.ts';
 import { runCommand } from '../../support/command.ts';
 import { blocksIn, readPage } from '../../support/pages.ts';
 
@@ -13,4 +13,12 @@ test('keeps the commands of each runbook, and wraps its sentences', async () => 
     assert.doesNotMatch(prose, /^.{101}|\]\(/m);
     assert.doesNotMatch(prose.replaceAll(/`[^`\n]*`/g, ''), /`/);
   }
+});
+
+test('keeps the rows of a table and the items of a numbered list apart', () => {
+  const table = '| a | b |\n|---|---|\n| 1 | 2 |\n';
+  assert.equal(
+    terminalText(`${table}\n1. Stop\n   it.\n2. Start it.\n`),
+    `${table}\n1. Stop it.\n2. Start it.\n`,
+  );
 });
