@@ -62,6 +62,8 @@ export interface ClusterDefragOptions {
   timeoutMs?: number | undefined;
   /** Enables the move of the leadership. Receives the endpoint of the new leader, or undefined if no voter is fit. */
   onLeaderTurn?: ((successor: string | undefined) => void) | undefined;
+  /** Receives the endpoint of each learner that is skipped by default. */
+  onLearner?: ((endpoint: string) => void) | undefined;
 }
 
 /**
@@ -70,9 +72,12 @@ export interface ClusterDefragOptions {
  */
 export async function* defragMembers(
   client: Client,
-  { members, isStrict, timeoutMs, onLeaderTurn }: ClusterDefragOptions = {},
+  { members, isStrict, timeoutMs, onLeaderTurn, onLearner }: ClusterDefragOptions = {},
 ): AsyncGenerator<MemberDefrag, void> {
-  const voters = (await listMembers(client)).filter(({ isLearner }) => !isLearner);
+  const all = await listMembers(client);
+  const voters = all.filter(({ isLearner }) => !isLearner);
+  const skipped = members ? [] : all.filter(({ isLearner }) => isLearner);
+  for (const { id, clientUrls } of skipped) onLearner?.(clientUrls[0] ?? formatId(id));
   const unfinished = new Set((members ?? voters).map(({ id }) => id));
   for await (const { member, found } of leaderLast(client, members ?? voters)) {
     if ('error' in found) {

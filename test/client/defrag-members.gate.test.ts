@@ -22,6 +22,7 @@ interface Script {
   moves?: boolean;
   /** The members to defragment. Defaults to all. */
   only?: bigint[];
+  learner?: bigint;
   /** Returns the client URLs that member 2 advertises. */
   secondUrls?: (urls: readonly string[]) => string[];
 }
@@ -29,7 +30,7 @@ interface Script {
 /** Defragments three members. Returns their calls in order, the messages of the outcomes, and the final error. */
 async function defragThree(
   t: TestContext,
-  { leader, failures = {}, alarm, secondUrls, moves, only }: Script,
+  { leader, failures = {}, alarm, secondUrls, moves, only, learner }: Script,
 ) {
   const calls: string[] = [];
   const urls: string[] = [];
@@ -46,7 +47,9 @@ async function defragThree(
   for (const memberId of ids) {
     const { endpoint } = await fakeMember(t, {
       MemberList: () =>
-        memberListResponse.encode({ members: ids.map((id, at) => ({ id, clientUrls: urlsOf(at) })) }),
+        memberListResponse.encode({
+          members: ids.map((id, at) => ({ id, clientUrls: urlsOf(at), isLearner: id === learner })),
+        }),
       Status: () => statusResponse.encode({ header: { memberId }, leader: leader(calls) }),
       Alarm: () => API.Alarm.response.encode({ alarms: [{ memberId: 3n, alarm: alarm!(calls) }] }),
       Defragment: record(`defrag ${memberId}`),
@@ -63,6 +66,7 @@ async function defragThree(
   const options = {
     members: only && members.filter(({ id }) => only.includes(id)),
     isStrict: alarm !== undefined,
+    onLearner: (endpoint: string) => void outcomes.push(`skipped ${urls.indexOf(endpoint) + 1}`),
     onLeaderTurn: moves
       ? (successor?: string) => void outcomes.push(successor ? 'moved' : 'in place')
       : undefined,
@@ -81,6 +85,13 @@ test('defragments the leader last, and reads from each member before the next', 
   assert.deepEqual(await defragThree(t, { leader: () => 1n }), {
     calls: 'defrag 2, read 2, defrag 3, read 3, defrag 1, read 1',
     outcomes: ['done', 'done', 'done'],
+  });
+});
+
+test('reports the learner that it skips', async (t) => {
+  assert.deepEqual(await defragThree(t, { leader: () => 1n, learner: 3n }), {
+    calls: 'defrag 2, read 2, defrag 1, read 1',
+    outcomes: ['skipped 3', 'done', 'done'],
   });
 });
 

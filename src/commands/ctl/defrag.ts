@@ -110,9 +110,11 @@ function clusterOptions(call: DefragCall, { write }: DefragLog): ClusterDefragOp
         ? 'No other voter is finished and current, so the leader is defragmented while it leads\n'
         : `Moved the leadership to etcd member[${successor}]\n`,
     );
+  const onLearner = (endpoint: string): void =>
+    write(`Skipped etcd member[${endpoint}], because etcd does not defragment a learner\n`);
   return {
     timeoutMs: explicitTimeoutMs(call),
-    onLeaderTurn: call.program === 'etcdctl' ? undefined : onLeaderTurn,
+    ...(call.program !== 'etcdctl' && { onLeaderTurn, onLearner }),
   };
 }
 
