@@ -40,8 +40,11 @@ export interface Context {
   expectPhases?: (count: number) => void;
   /** Called before the start of a program that may prompt on the terminal. */
   shareTerminal?: () => void;
-  /** Receives a line for the operator. A `routine` line only says what was done, and `--quiet` omits it. */
-  notice?: (line: string, kind?: 'routine') => void;
+  /**
+   * Receives a line for the operator. A `routine` line says what was chosen, and `--quiet` omits it. A `detail` only
+   * accounts for the work, and the program shows it with `--log-level info`.
+   */
+  notice?: (line: string, kind?: 'routine' | 'detail') => void;
   /** Receives the content of an output named `-`. It must use the bytes before it returns, or throw. */
   stdout?: (bytes: Uint8Array) => void;
   /** Wraps the bytes of each input that is a stream or an object in S3. */

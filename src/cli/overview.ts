@@ -6,12 +6,12 @@ export const OVERVIEW = `etcdkit <command> [flags]
 
 Recover      doctor, runbook   Explain why etcd is down and what to type next, or print a runbook
              member            Stop, start or replace this host's member, or install a restore
-             restore           Restore a backup to the data directories of a new cluster
+             restore           Restore a backup (snapshot) to the data directories of a new cluster
              recover           Write a sound backup from damaged files, WALs and older backups
-             backup, save      Store, list and prune dated backups, or save one (snapshot save)
+             backup, save      Store, list and prune dated backups, or save a single snapshot
              edit, defrag      Compact, delete keys, clear alarms, reset access, or free space
              bundle            Put a member or a backup into one file with a manifest
-Check        verify, status    Verify backups and data directories, or summarize one
+Check        verify, status    Verify snapshots and data directories, or summarize one
              compare, hashkv   Find the correct member when members disagree
              drill             Restore a backup, start a server on it, and read every key
 Look inside  report, du        Write an HTML report on verdict, space and writes, or show disk usage

@@ -104,7 +104,7 @@ export class Scratch implements Disposable {
       this.path = place;
       this.bundle = unpacked.bundle;
       const verb = archive.isRemote ? 'downloaded' : 'unpacked';
-      this.context.notice?.(`${label}: ${verb} to a temporary file, ${humanizeBytes(sizeBytes)}`, 'routine');
+      this.context.notice?.(`${label}: ${verb} to a temporary file, ${humanizeBytes(sizeBytes)}`, 'detail');
       archive = splitArchivePath(join(place, rest));
     }
   }
@@ -116,7 +116,7 @@ export class Scratch implements Disposable {
     const sizeBytes = await downloadMember(folder, this.root, this.context);
     this.context.notice?.(
       `${this.name}: downloaded to a temporary directory, ${humanizeBytes(sizeBytes)}`,
-      'routine',
+      'detail',
     );
   }
 
@@ -132,6 +132,6 @@ export class Scratch implements Disposable {
     this.copy = { ...(await copyLevel(directory, file, this.context)), directory, file };
     this.names.add(file, directory);
     const size = humanizeBytes(this.copy.sizeBytes);
-    this.context.notice?.(`${directory}: a LevelDB, copied to a temporary file, ${size}`, 'routine');
+    this.context.notice?.(`${directory}: a LevelDB, copied to a temporary file, ${size}`, 'detail');
   }
 }

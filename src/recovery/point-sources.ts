@@ -15,7 +15,7 @@ export async function choosePointSources(
   const { until, backups, walDir } = options;
   if (!until || (backups === undefined && !(await listBackups(path, {}, context)).isFolder)) return [path];
   // The recovery reports the damage and the point.
-  const notice: Context['notice'] = (line, kind) => (kind === 'routine' ? undefined : context.notice?.(line));
+  const notice: Context['notice'] = (line, kind) => (kind ? undefined : context.notice?.(line));
   const reading = { until, backups, walDir, takesNewest: true, report: () => {} };
   return await readState(path, reading, { ...context, notice }, async ({ path: chosen, base, input }) => {
     if (input.walDir === undefined) return [base?.path ?? (backups === undefined ? chosen : path)];

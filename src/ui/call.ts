@@ -64,7 +64,7 @@ export async function callOperation(
     }),
   };
   const notice: Context['notice'] = (line, kind) => {
-    if (kind !== 'routine') notices.push(line);
+    if (kind === undefined) notices.push(line);
     context.notice?.(line, kind);
   };
   try {

@@ -16,6 +16,7 @@ import {
 } from '../errors.ts';
 import { hintSteps } from '../base/text/step.ts';
 import { flagText } from './flags.ts';
+import { shortenPaths } from './print/short-paths.ts';
 import { hintLines, wrapped } from './print/text.ts';
 import type { Style } from './style.ts';
 
@@ -108,13 +109,14 @@ export function describeError(
 
   const { message, where: place } = describeFailure(error);
   const where = place ? describeWhere(place) : '';
+  const shorten = shortenPaths(place?.file !== undefined && message.includes(place.file) ? [place.file] : []);
   const steps = hintSteps(error).map(({ text, commands }) => ({
     text: withFinalNames(text),
     commands: commands.map((command) => withFinalNames(command)),
   }));
   return [
     isWrapped ? wrapped('Error: ', message) : `Error: ${escapeControls(message)}\n`,
-    where === '' || message.includes(where) ? '' : `  at: ${escapeControls(where)}\n`,
+    where === '' || message.includes(where) ? '' : `  at: ${escapeControls(shorten(where))}\n`,
     hintLines(steps),
     ...(isVerbose ? describeCauses(error.cause) : []).map((line) => `${escapeControls(line)}\n`),
   ].join('');

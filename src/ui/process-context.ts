@@ -41,8 +41,10 @@ export function makeContext(options: ContextOptions): Context {
   const format = options.flags['log-format'] === 'json' ? 'json' : 'console';
   const log = zapLog({ dialect: 'tool', format, level, caller: options.caller, write: writeError });
   // Under --compat, notices go to the log, as in etcdutl.
-  const notice: Context['notice'] = (line, kind) =>
-    options.style.compat || (quiet && kind === 'routine') ? log.info({}, line) : writeNotice(line);
+  const notice: Context['notice'] = (line, kind) => {
+    const isHidden = kind === 'detail' || (quiet && kind === 'routine');
+    return options.style.compat || isHidden ? log.info({}, line) : writeNotice(line);
+  };
   return plainContext({
     log,
     signal: stopSignal(),

@@ -7,7 +7,7 @@ export const ACCESS_FLAGS = {
   timeout: {
     kind: 'duration',
     default: '10s',
-    text: 'Wait this long for a lock, S3 (30s) or a stalled backup (5m); 0 waits forever',
+    text: 'Wait this long for a lock, or for S3 (30s unless set); 0 waits forever',
   },
   identity: {
     kind: 'list',

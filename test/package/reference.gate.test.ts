@@ -151,7 +151,7 @@ function roffSection(command: DescribedCommand): string[] {
   const [usage = '', summary, ...details] = helpParagraphs(command, 'etcdkit');
   return [
     `.SS ${roff(usage)}`,
-    [`${summary}.`, ...details].map(roff).join('\n.PP\n'),
+    [`${summary}.`, ...details.filter((text) => text !== ARCHIVE_NOTE)].map(roff).join('\n.PP\n'),
     ...roffList(flagRows(command.flags, command.required)),
     '.PP',
     '.nf',
@@ -172,6 +172,8 @@ function manPage(commands: readonly DescribedCommand[]): string {
     '\\fBetcdkit\\fR \\fIcommand\\fR [\\fIflags\\fR]',
     '.SH DESCRIPTION',
     roff(INTRODUCTION),
+    '.PP',
+    roff(ARCHIVE_NOTE),
     '.SH GLOBAL FLAGS',
     ...roffList(flagRows(GLOBAL_FLAGS)),
     '.PP',

@@ -39,14 +39,15 @@ const FLAGS = {
 
 export const backupCommand = defineOperation({
   name: 'backup',
-  summary: 'Store a verified backup in a directory or a bucket, and prune older ones',
+  summary: 'Store a verified snapshot in a directory or a bucket, and prune older ones',
   detail: [
     'Without --endpoints, it uses the etcd of this host.',
     'Takes a backup from the healthy endpoint with the highest revision, verifies and compresses it in TMPDIR, stores it atomically under a dated name, and reads it back.',
-    'Only then does it prune. A backup stays if any --keep flag keeps it; without one, all stay. A run prunes only its own series: the files that it has named with this cluster id and this source.',
+    'Only then does it prune. A backup stays if any --keep flag keeps it; without one, all stay. A run prunes only its own series: the backups whose names have this cluster id and this source.',
     'If an included file cannot be read, or the endpoints have different histories, the backup is stored with -incomplete in its name, the run fails, and no unmarked backup is removed.',
     'To list the backups, run etcdkit backup ls. A folder that is named ls is ./ls.',
-    'If the revision has fallen, or the key count by more than half, that run exits with 3, and the backups on both sides stay until you delete them. Two jobs at once are safe.',
+    'If the new backup has a lower revision than the previous one, or less than half of its keys, the run exits with 3. Neither of these two backups is ever pruned. Two jobs can safely run at once.',
+    'If a member sends nothing for 5 minutes, or for --timeout, the next endpoint is tried.',
     'With --include, the result is a bundle, which needs --encrypt-to. Every command reads it as a backup, and restore --all-members unpacks the files below its output.',
   ],
   operands: { usage: '<destination>', min: 1, max: 1, isNotInput: true, upstream: 'own' },

@@ -18,8 +18,8 @@ const REASON_TEXTS: Record<KeepReason, string> = {
   weekly: 'weekly',
   monthly: 'monthly',
   'included-files': 'has the included files',
-  fall: 'beside a fall',
-  'first-marked': 'first of its mark',
+  fall: 'revision or key count fell',
+  'first-marked': 'oldest in this state',
   'newest-is-marked': 'the last run failed',
   future: 'dated in the future',
   'no-source': 'of an earlier release',
@@ -41,7 +41,7 @@ export function listText(result: BackupLsResult, { showsRetention, source }: Lis
   if (otherCount > 0)
     blocks.push(
       stepLines(
-        `Not listed: ${plural(otherCount, 'entry', 'entries')} that backup has not named. To check all files`,
+        `Not listed: ${plural(otherCount, 'entry', 'entries')} that etcdkit backup did not write. To check all files`,
         sh`etcdkit verify ${argument(destination)} --summary`,
       ),
     );

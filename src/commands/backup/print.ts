@@ -4,11 +4,11 @@ import { humanizeBytes, plural } from '../../base/text/humanize.ts';
 import { option, sh } from '../../base/text/shell.ts';
 import { describeKeys } from '../../check/kube-needs.ts';
 import type { Gauge } from '../../ui/print/metrics.ts';
-import { labeledLine, stepLines, tookLine } from '../../ui/print/text.ts';
+import { labeledLine, stepLines } from '../../ui/print/text.ts';
 import type { BackupResult } from './backup.ts';
 
 export function backupText(result: BackupResult): string {
-  const { output, endpoint, revision, keyCount, sizeBytes, prunedPaths, keptCount, tookMs } = result;
+  const { output, endpoint, revision, keyCount, sizeBytes, prunedPaths, keptCount } = result;
   const content = `revision ${revision}, ${plural(keyCount, 'key')}, ${humanizeBytes(sizeBytes)}`;
   const keys = result.kubernetes?.encryptionKeys ?? [];
   return [
@@ -22,7 +22,6 @@ export function backupText(result: BackupResult): string {
       ? labeledLine('versions', 'old versions stay until a lifecycle rule of the bucket expires them')
       : '',
     labeledLine('kept', `${plural(keptCount, 'backup')} from source ${result.source}`),
-    tookLine(tookMs),
     missingPathsLines(result),
   ].join('');
 }

@@ -2,7 +2,7 @@
 import { escapeControls } from '../../base/text/go-text.ts';
 import { humanizeBytes } from '../../base/text/humanize.ts';
 import { detectOutputForm } from '../../output/name.ts';
-import { labeledLine as line, tookLine } from '../../ui/print/text.ts';
+import { labeledLine as line } from '../../ui/print/text.ts';
 import type { BundleCreateResult } from './create.ts';
 
 export function bundleText(result: BundleCreateResult): string {
@@ -27,8 +27,7 @@ export function bundleText(result: BundleCreateResult): string {
   if (isAlone) text += line('note', 'a .db.gz has no manifest: verify the database after the transfer');
   text += line('bundle', humanizeBytes(result.sizeBytes));
   text += line('note', 'it holds all secrets of the cluster');
-  text += line('SHA-256', result.sha256);
-  return text + tookLine(result.tookMs);
+  return text + line('SHA-256', result.sha256);
 }
 
 function describeKind({ kind, storageVersion, name, memberId, clusterId }: BundleCreateResult): string {

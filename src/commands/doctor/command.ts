@@ -25,7 +25,7 @@ export const doctorCommand = defineOperation({
   unusedFlags: ['identity'],
   examples: [
     ['doctor', 'check the etcd of this host'],
-    ['doctor --compare', 'also compare the contents of the members'],
+    ['doctor --compare', 'also compare the data of the members'],
     ['doctor --json', 'print the id of the cause, and all facts'],
     ['doctor --facts ticket.json', 'replay that output on another machine'],
     ['doctor --root /mnt/disk', 'check the disk of a host that does not boot'],

@@ -1,5 +1,6 @@
 /** Formats the report of `doctor`. Only a command stands on a line that starts with five spaces. */
 import { plural } from '../../base/text/humanize.ts';
+import { NO_VOTER_TO_SPARE } from '../../host/doctor/causes.ts';
 import type { DoctorFacts } from '../../host/doctor/facts.ts';
 import { wrapped, memberText } from '../../ui/print/text.ts';
 import type { Step } from '../../base/text/step.ts';
@@ -64,6 +65,7 @@ export function doctorText(result: DoctorResult, { isReplay = false } = {}): str
   const facts = result.facts as DoctorFacts;
   const replay = `facts from ${facts.time} UTC; the commands are for that host, and only as safe as the file`;
   const lastError = result.lastError ?? 'none in the log, or there is no log';
+  const isSettled = cause !== null && !facts.isCompareAsked;
   return [
     wrapped('', headline(result)),
     labelled('replay', isReplay ? [replay] : []),
@@ -75,7 +77,7 @@ export function doctorText(result: DoctorResult, { isReplay = false } = {}): str
     labelled('proof', cause?.proof ?? []),
     labelled('last error', verdict === 'undecided' ? [lastError] : []),
     members.length > 1 ? membersLines(members) : '',
-    labelled('note', notes),
+    labelled('note', isSettled ? notes.filter((note) => note !== NO_VOTER_TO_SPARE) : notes),
     stepsText(steps),
     adviceText(cause),
     ...risks.map(

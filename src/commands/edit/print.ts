@@ -1,7 +1,7 @@
 /** The text of `edit`. */
 import { escapeControls } from '../../base/text/go-text.ts';
 import { humanizeBytes } from '../../base/text/humanize.ts';
-import { dataLine, labeledLine, labeledLines, stepLines, tookLine } from '../../ui/print/text.ts';
+import { dataLine, labeledLine, labeledLines, stepLines } from '../../ui/print/text.ts';
 import type { EditResult } from './edit.ts';
 
 export function editText(result: EditResult): string {
@@ -17,7 +17,6 @@ export function editText(result: EditResult): string {
     labeledLine('result', `entry ${consistentIndex}, revision ${revision}, hashKV ${hashKv}`) +
     labeledLines('note', result.notes) +
     labeledLines('warning', result.warnings) +
-    tookLine(result.tookMs) +
     (next === undefined
       ? ''
       : stepLines('The result starts a new history. Stop all members, and restore them', next))

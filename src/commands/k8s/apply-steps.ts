@@ -45,21 +45,21 @@ export function planApplySteps({
   if (prerequisiteCount > 0)
     steps.push(
       step(
-        'Create the definitions and volumes that are absent, and leave the others as they are',
+        'Create the CRDs and PersistentVolumes that the cluster lacks',
         sh`for f in ${directory}/*/*.yaml; do kubectl get -f "$f" -o name 2>/dev/null || { ${CREATE}; }; done`,
       ),
     );
   if (definitions.length > 0)
     steps.push(
       step(
-        'Wait until the definitions are established',
+        'Wait until the CRDs are established',
         sh`kubectl wait --for condition=Established -f ${directory}/definitions`,
       ),
     );
   if (keptVolumes.length > 0)
     steps.push(
       step(
-        'Let the released volumes accept their claims again',
+        'Let the released PersistentVolumes bind their PersistentVolumeClaims again',
         sh`for v in ${keptVolumes.map(argument)}; do ${IS_NOT_RELEASED} || ${FORGET_CLAIM}; done`,
       ),
     );
@@ -68,7 +68,7 @@ export function planApplySteps({
   if (managersFileCount > 0)
     steps.push(
       step(
-        'Once they are applied, give their fields back to the managers that had them, such as Helm',
+        'Then give their fields back to the previous field managers, such as Helm',
         sh`for f in ${directory}/${argument(MANAGERS_FOLDER)}/*.json; do ${PATCH_MANAGERS}; done`,
       ),
     );

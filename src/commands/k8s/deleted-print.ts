@@ -162,8 +162,7 @@ function describeIncident(
 ): string {
   const { namespace, wholeNamespace, definition, objects, revision } = incident;
   const first = objects[0]!;
-  if (definition !== null)
-    return `the definition ${definition}${objects.length > 1 ? ' with its objects' : ''}`;
+  if (definition !== null) return `the CRD ${definition}${objects.length > 1 ? ' with its objects' : ''}`;
   if (!wholeNamespace) {
     const place = namespace === null ? 'outside of namespaces' : `in ${namespace}`;
     if (!hasTimes(report)) return `what is missing ${place}`;

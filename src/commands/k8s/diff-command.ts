@@ -36,7 +36,7 @@ const FLAGS = {
 
 export const k8sDiffCommand = defineOperation({
   name: 'k8s diff',
-  summary: 'Show what people changed in Kubernetes objects, and undo it',
+  summary: 'Show the changes to Kubernetes objects, and write patches that undo them',
   detail: [
     'Lists added (+), removed (-) and changed (~) objects, with the fields, and who wrote them when. FILE@REVISION selects an earlier revision. Events, leases and objects that a controller owns are listed only if their kind is named.',
     SELECTION_HELP,

@@ -48,7 +48,7 @@ export const k8sExtractCommand = defineOperation({
   summary: 'Write Kubernetes objects as manifests, one file each',
   detail: [
     SELECTION_HELP,
-    'The directory appears only when all its files are written. The definitions and the retained volumes that the objects need go into subfolders. Other cluster-wide objects that refer to them are named.',
+    'The directory appears only when all its files are written. The CRDs and the retained PersistentVolumes that the objects need go into subfolders. Other cluster-wide objects that refer to them are named.',
     'With --apply-ready, manifests keep only the fields needed to create the object, objects that the cluster generates are skipped, and the commands for kubectl are printed. The last one gives the fields back to their managers, such as Helm.',
     'Exits with 3 if an object cannot be read in full, such as an encrypted Secret without --encryption-config; the other manifests are still written. Exits with 1 if there is nothing to write.',
   ],
@@ -102,15 +102,15 @@ function extractText(result: K8sExtractResult, { flags }: CommandCall<typeof FLA
   for (const { key, reason } of unreadable) text += labeledLine('unreadable', `${key}: ${reason}`);
   for (const { reason, objectCount, firstKey } of leftOut)
     text += labeledLine('left out', `${nameFirst(firstKey, objectCount)}: ${reason}`);
-  if (definitions.length > 0) text += dataLine('definition', nameFirst(definitions[0]!, definitions.length));
-  if (keptVolumes.length > 0) text += dataLine('volume', nameFirst(keptVolumes[0]!, keptVolumes.length));
+  if (definitions.length > 0) text += dataLine('CRD', nameFirst(definitions[0]!, definitions.length));
+  if (keptVolumes.length > 0) text += dataLine('PV', nameFirst(keptVolumes[0]!, keptVolumes.length));
   text += referrers.map((referrer, at) => dataLine(at === 0 ? 'related' : '', referrer)).join('');
   const steps = flags['apply-ready'] ? planApplySteps(result) : [];
   text += steps.map(nextStepLines).join('');
   if (steps.length > 0 && fileCount > result.prerequisiteCount) text += stepLines(REFUSED_FILE_ADVICE);
   if (steps.length > 0 && !isOnlyDeleted && missingFrom === undefined)
     text += stepLines(
-      `An object that still exists keeps the fields that were added since, and a changed field can conflict. To leave such objects alone, extract with ${flagText('missing-from')} and a current backup. The command k8s diff ${flagText('revert')} undoes a change`,
+      `These steps do not roll back an object that still exists: it keeps its new fields, and changed ones can conflict. To skip such objects, extract with ${flagText('missing-from')} and a current backup. To roll them back, use k8s diff ${flagText('revert')} instead`,
     );
   if (result.referrersCommand === null) return text;
   return (

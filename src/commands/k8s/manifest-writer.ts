@@ -34,7 +34,10 @@ export interface LeftOut {
 /** Number of manifests that are synced together. */
 const BATCH_LENGTH = 128;
 
-const VOLUME_LOSSES = { taken: 'has another claim now', deleted: 'is deleted with its claim' };
+const VOLUME_LOSSES = {
+  taken: 'is now bound to another claim',
+  deleted: 'does not have the reclaim policy Retain',
+};
 
 interface WriterOptions {
   isApplyReady: boolean;
@@ -93,7 +96,7 @@ export class ManifestWriter {
       if (stored && !this.written.has(stored.key)) this.#write(stored, this.#objects.decode(stored));
       if (!stored && path.startsWith(DEFINITIONS_FOLDER))
         this.#options.notice?.(
-          `the input has no definition of ${path.slice(DEFINITIONS_FOLDER.length)}; the cluster needs one`,
+          `the input lacks the CRD ${path.slice(DEFINITIONS_FOLDER.length)}; the cluster needs it`,
         );
       await this.#flush(BATCH_LENGTH);
     }
@@ -168,7 +171,7 @@ export class ManifestWriter {
     const fate = value.object && judgeVolume(value.object, this.#options.laterVolumes.get(name));
     if (this.#options.isApplyReady && fate && fate !== 'kept')
       this.#options.notice?.(
-        `the claim ${textAt(claim, 'metadata.name')} gets an empty volume, because ${name} ${VOLUME_LOSSES[fate]}`,
+        `the PersistentVolumeClaim ${textAt(claim, 'metadata.name')} gets an empty volume, because ${name} ${VOLUME_LOSSES[fate]}`,
       );
     if (fate !== 'kept') return false;
     this.keptVolumes.add(name);

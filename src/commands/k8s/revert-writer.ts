@@ -97,7 +97,7 @@ export class RevertWriter {
     if (!before || !after) return 'it is unreadable';
     const reason = reasonToLeaveOut(before, place) ?? reasonToLeaveOut(after, place);
     if (reason !== undefined) return reason;
-    if (PREREQUISITE_FOLDERS.has(place.kind)) return 'an old definition or volume can lose data';
+    if (PREREQUISITE_FOLDERS.has(place.kind)) return 'an old CRD or PersistentVolume can lose data';
     const apiVersion = textAt(after, 'apiVersion');
     if (textAt(before, 'apiVersion') !== apiVersion) return 'it is stored in another API version now';
     const patches = createRevertPatches({ before, after }, place);

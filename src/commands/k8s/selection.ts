@@ -99,11 +99,9 @@ export class Selection {
         this.#names.set(key, [...(this.#names.get(key) ?? []), name]);
       if (found.length > 0) continue;
       if (unreadable.size > 0)
-        throw new CorruptError(
-          'kube.kind',
-          `cannot resolve ${JSON.stringify(word)}: a custom resource definition is unreadable`,
-          { hint: 'if it is encrypted, pass --encryption-config' },
-        );
+        throw new CorruptError('kube.kind', `cannot resolve ${JSON.stringify(word)}: a CRD is unreadable`, {
+          hint: 'if it is encrypted, pass --encryption-config',
+        });
       const input = [argument(state.path), formatFlags({ 'registry-prefix': this.#options.registryPrefix })];
       throw new ToolError('kube.kind', `unknown resource type ${JSON.stringify(word)}`, {
         hint: step('to list the stored types', sh`etcdkit du ${input} --by kind`),

@@ -52,9 +52,9 @@ export function listPreviewWarnings({
 export function previewText(preview: KvRestorePreview, inputFlags: readonly ShellText[]): string {
   const { path, sourceRevision, clusterRevision, previewedKeys, leasedCount, kubernetesCount } = preview;
   const reasons: Record<KeyAction, string> = {
-    create: 'absent in the cluster',
-    overwrite: 'different in the cluster',
-    keep: `different in the cluster; to overwrite, add ${flagText('if')} unchanged`,
+    create: 'missing from the cluster',
+    overwrite: 'with another value in the cluster',
+    keep: `with another value in the cluster; to overwrite that, add ${flagText('if')} unchanged`,
     conflict: 'changed or deleted since the reviewed preview',
     same: 'equal in the cluster',
     skip: 'of a lock or an election, which no client would release',
@@ -104,7 +104,8 @@ export function outcomeText(result: KvRestoreResult, guard: KvRestoreOptions['if
   const parts = [`${equalCount} equal`];
   if (keptCount > 0) parts.push(`${keptCount} kept`);
   if (changedCount > 0) parts.push(`${changedCount} changed by a client after the write`);
-  text += line('read back', `${plural(keyCount, 'key')}: ${parts.join(', ')}`);
+  if (writtenCount > 0 || missed.length > 0)
+    text += line('read back', `${plural(keyCount, 'key')}: ${parts.join(', ')}`);
   for (const [reason, [label, why]] of Object.entries(MISS_REASONS)) {
     const keys = missed.filter((miss) => miss.reason === reason);
     if (keys.length > 0) text += line(label, `${plural(keys.length, 'key')}, ${why}`);
@@ -112,7 +113,7 @@ export function outcomeText(result: KvRestoreResult, guard: KvRestoreOptions['if
     if (keys.length > 0 && reason === 'too-large' && guard !== 'any')
       text += line(
         '',
-        `a value at the limit fits without its guard: restore that key with ${flagText('if')} any`,
+        `a value at the limit can fit in a smaller request: restore it with ${flagText('if')} any`,
       );
   }
   if (missed.length === 0) return text;

@@ -17,7 +17,8 @@ import { rescuePath } from '../../check/repair-advice.ts';
 import { type Loss, LOSS_KINDS, lossesIn, UNCERTAINTIES } from '../../replay/losses.ts';
 import { subtractRanges } from '../../replay/ranges.ts';
 import { describeOrigin } from '../../store/schema/origin.ts';
-import { dataLine, labeledLine as line, stepLines, tookLine, wrapped } from '../../ui/print/text.ts';
+import { shortenPaths } from '../../ui/print/short-paths.ts';
+import { dataLine, labeledLine, stepLines, tookLine, wrapped } from '../../ui/print/text.ts';
 import type { AffectedKeys, RecoverResult } from './recover.ts';
 
 interface RecoverTextOptions {
@@ -37,7 +38,9 @@ export function recoverText(
 ): string {
   const { paths, output, appliedEntries, revision, untilDescription } = result;
   const losses = joinPageLosses(result.losses);
-  let text = wrapped('', result.summary, 2) + line('inputs', paths.join(', '));
+  const shorten = shortenPaths(paths);
+  const line = (label: string, sentence: string): string => labeledLine(label, shorten(sentence));
+  let text = wrapped('', shorten(result.summary), 2) + labeledLine('inputs', paths.join(', '));
   const isLoss = (warning: string): boolean => result.losses.some(({ message }) => message === warning);
   for (const warning of result.warnings) if (!isLoss(warning)) text += line('warning', warning);
   if (untilDescription !== null) text += line('until', untilDescription);
@@ -51,7 +54,8 @@ export function recoverText(
     );
   }
   if (result.sources.length === 0) text += line('records', 'none, so the result has no keys');
-  for (const [i, { path, by, recordCount }] of result.sources.entries()) {
+  const sources = isVerbose || result.verdict === 'partial' ? result.sources : [];
+  for (const [i, { path, by, recordCount }] of sources.entries()) {
     const how = by === 'page scan' ? ', found by the page scan' : '';
     text += line(i === 0 ? 'records' : '', `${withCommas(recordCount)} from ${path}${how}`);
   }
@@ -68,7 +72,7 @@ export function recoverText(
     text += line('unknown', untilDescription === null ? `more writes may be missing: ${limit}` : limit);
   for (const group of result.affected) text += groupLines(group, lost);
   if (output !== null) {
-    text += line('written', `${output}, revision ${revision}, ${humanizeBytes(result.sizeBytes!)}`);
+    text += labeledLine('written', `${output}, revision ${revision}, ${humanizeBytes(result.sizeBytes!)}`);
     if (isVerbose) text += line('SHA-256', result.sha256!);
   }
   return text + (isVerbose ? tookLine(result.tookMs) : '') + nextStep(result, { command, inputFlags });
@@ -91,7 +95,7 @@ function joinPageLosses(losses: readonly Loss[]): readonly Loss[] {
 }
 
 function groupLines({ doubt, keyCount: count, examples }: AffectedKeys, lost: string | undefined): string {
-  let text = line('KEYS', `${plural(count, 'key')}: ${UNCERTAINTIES[doubt]}`);
+  let text = labeledLine('KEYS', `${plural(count, 'key')}: ${UNCERTAINTIES[doubt]}`);
   for (const { keyBase64, rangeEndBase64, revision, index } of examples) {
     const bounds = [keyBase64, rangeEndBase64].filter((bound) => bound !== null);
     const range = bounds.map((bound) => showBytes(Buffer.from(bound, 'base64'))).join(' to ');
@@ -99,7 +103,9 @@ function groupLines({ doubt, keyCount: count, examples }: AffectedKeys, lost: st
     text += dataLine('', `  ${range}${place ?? ''}`);
   }
   const list = lost === undefined ? `${flagText('lost')} FILE lists all` : `all are listed in ${lost}`;
-  return count > examples.length ? text + line('', `  and ${count - examples.length} more; ${list}`) : text;
+  return count > examples.length
+    ? text + labeledLine('', `  and ${count - examples.length} more; ${list}`)
+    : text;
 }
 
 function nextStep(

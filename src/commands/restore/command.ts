@@ -83,7 +83,7 @@ type RestoreCall = CommandCall<typeof FLAGS>;
 
 export const restoreCommand = defineOperation({
   name: 'snapshot restore',
-  summary: 'Restore a backup to the data directory of a new cluster',
+  summary: 'Restore a backup (snapshot) to the data directories of a new cluster',
   detail: [
     'Checks the data while copying it, writes under a temporary name, verifies the result and then renames it. A failed run leaves nothing behind. The target directory must be absent or empty.',
     'A stopped member or a damaged file is recovered first, as by etcdkit recover, and refused if data would be lost.',

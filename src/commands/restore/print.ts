@@ -7,6 +7,7 @@ import { INCLUDED_DIRECTORY } from '../../format/archive/entry-name.ts';
 import { type ReportEntry, toRow } from '../../ui/report-entry.ts';
 import type { RestoreResult } from './result.ts';
 import { describeOrigin } from '../../store/schema/origin.ts';
+import { shortenPaths } from '../../ui/print/short-paths.ts';
 import { dataLine, labeledLine as line, labeledLines, tookLine, wrapped } from '../../ui/print/text.ts';
 
 /** Returns the text result. */
@@ -50,8 +51,9 @@ export function restoreText(result: RestoreResult, { isVerbose }: { isVerbose: b
       `${humanizeBytes(neededBytes)} needed in ${path}, of ${humanizeBytes(freeBytes)} free`,
     );
   }
-  text += labeledLines('note', result.notes) + labeledLines('warning', result.warnings);
-  text += tookLine(result.tookMs);
+  const shorten = shortenPaths([result.path]);
+  text += labeledLines('note', result.notes, shorten) + labeledLines('warning', result.warnings, shorten);
+  if (isVerbose) text += tookLine(result.tookMs);
   for (const [i, step] of result.steps.entries()) {
     text += (i === 0 ? 'next steps (stop if a command fails)\n' : '') + wrapped(`  ${i + 1}. `, step.text);
     text += step.commands.map((command) => `       ${command}\n`).join('');

@@ -26,10 +26,10 @@ const FLAGS = {
 
 export const saveCommand = defineOperation({
   name: 'snapshot save',
-  summary: 'Save a backup from a running server or a stopped member',
+  summary: 'Save a backup (snapshot) from a running server or a stopped member',
   detail: [
     'With --output, the argument is the data directory of a stopped member. Without it, the argument names the backup, as with etcdctl. Without --endpoints and a directory, the etcd of this host is saved.',
-    'The backup appears only after it has been verified; for stdout, it is staged in TMPDIR until then.',
+    'The backup appears only after it has been verified; for stdout, it is staged in TMPDIR until then. If the server sends nothing for 5 minutes, or for --timeout, the command fails.',
     'The database of a stopped member lags behind its WAL, so a plain copy of member/snap/db loses the last acknowledged writes. This command checks every WAL record and applies it as a server would.',
     'If the cluster has other voting members, the last writes may not be known to be committed; the command then needs --keep-tail or --accept-loss. The data directory is not changed.',
   ],

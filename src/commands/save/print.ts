@@ -11,7 +11,7 @@ const SHOWN_REJECTIONS = 10;
 
 export function saveText(result: SaveResult, { verbose }: { verbose: boolean }): string {
   const source = result.replay ? memberLines(result, result.replay, verbose) : serverLines(result);
-  return source + line('SHA-256', result.sha256) + tookLine(result.tookMs);
+  return source + line('SHA-256', result.sha256) + (verbose ? tookLine(result.tookMs) : '');
 }
 
 function serverLines({

@@ -14,7 +14,7 @@ const COUNTS_ALL_RECORDS: Record<SupportedVersion, boolean> = { '3.5': true, '3.
 
 export const statusCommand = defineOperation({
   name: 'snapshot status',
-  summary: 'Print hash, revision, key count, size and version of a backup or database',
+  summary: 'Print hash, revision, key count, size and version of a snapshot or database',
   detail: 'Reads the file once, without locking or changing it. A SHA-256 mismatch is damage (exit code 3).',
   operands: { usage: '<file>', min: 1, max: 1, isOneBackup: true, upstream: 'own' },
   flags: {},

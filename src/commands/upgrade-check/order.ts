@@ -60,7 +60,7 @@ export function judgeOrder(
       code: 'upgrade.patch',
       severity: 'note',
       where: {},
-      message: `the files do not record which patch release of ${from} wrote them: etcd ${next} requires ${patch} or later on every member first`,
+      message: `check that every member runs ${patch} or later, which etcd ${next} requires; the files do not show their patch release`,
     });
   }
   return findings;

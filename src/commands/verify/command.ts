@@ -60,7 +60,7 @@ type VerifyCall = CommandCall<typeof FLAGS>;
 
 export const verifyCommand = defineOperation({
   name: 'snapshot verify',
-  summary: 'Verify backups, databases and data directories',
+  summary: 'Verify backups (snapshots), databases and data directories',
   detail: [
     'Reads every byte once, without locking or changing anything, and checks the SHA-256, pages, revisions, values and schema. For a data directory it also checks the WAL and compares the database with it.',
     'An archive or a bundle is unpacked to TMPDIR first, and - reads standard input. Any other directory, and a prefix in S3, stands for the backups in it.',

@@ -7,6 +7,7 @@ import { countsAsDamage } from '../../check/outcome.ts';
 import { inOrderOfTime } from '../../input/backup-list.ts';
 import { isNamedAsBackup } from '../../input/layouts.ts';
 import { flagText } from '../../ui/flags.ts';
+import { shortenPaths } from '../../ui/print/short-paths.ts';
 import { wrapped } from '../../ui/print/text.ts';
 import type { ReportEntry } from '../../ui/report-entry.ts';
 import type { JudgedText } from '../../ui/print/verdict-colours.ts';
@@ -108,9 +109,9 @@ function describeBackup(input: VerifiedInput): string {
     .join(', ');
 }
 
-function describeProblem({ findings, cluster, steps }: VerifiedInput): string {
+function describeProblem({ path, findings, cluster, steps }: VerifiedInput): string {
   const finding = findings.find(countsAsDamage);
-  if (finding) return `${finding.code}: ${finding.message}`;
+  if (finding) return `${finding.code}: ${shortenPaths([path])(finding.message)}`;
   if (cluster) return `not of the cluster at ${cluster.endpoint}: ${cluster.reason}`;
   return steps.map(({ text, commands }) => [text, ...commands].join(': ')).join('; ');
 }

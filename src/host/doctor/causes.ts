@@ -9,6 +9,10 @@ export interface CauseText {
   avoid?: string;
 }
 
+/** A note that asks for nothing, so the text omits it beside a cause. */
+export const NO_VOTER_TO_SPARE =
+  "the members' data was not compared: that could crash one that the quorum needs";
+
 const REPLACE = 'Replace this member with a copy from the others, as in "etcdkit runbook corrupt-member".';
 const ASK_OTHERS = 'Run etcdkit doctor on the other hosts.';
 const FREE_SPACE = 'Remove files that etcd does not use from that file system, or enlarge it.';

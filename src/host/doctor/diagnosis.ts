@@ -1,5 +1,5 @@
 /** Turns facts into the report of `doctor`. It is pure, so a replay touches no host. */
-import { CAUSES } from './causes.ts';
+import { CAUSES, NO_VOTER_TO_SPARE } from './causes.ts';
 import { decide, type ProvenFault } from './decide.ts';
 import type { DoctorFacts, MemberStatus, PeerFacts } from './facts.ts';
 import {
@@ -103,8 +103,12 @@ export function describeUncompared(model: ClusterModel): string[] {
   const isCompared =
     ranges.length >= votersIn(members).length && new Set(ranges).size === 1 && ranges[0] !== undefined;
   if (members.length <= 1 || isCompared) return [];
-  const start = 'the contents were not compared';
-  if (!canLoseVoter(model)) return [`${start}, because the quorum has no voter to spare`];
+  if (!canLoseVoter(model)) return [NO_VOTER_TO_SPARE];
+  const start = "the members' data was not compared";
   const wasTried = facts.isCompareAsked || ranges.some(Boolean);
-  return [wasTried ? `${start}, because not all hashes were comparable` : `${start}; --compare does that`];
+  return [
+    wasTried
+      ? `${start}, because not all hashes were comparable`
+      : `${start}; for that, run doctor --compare`,
+  ];
 }

@@ -2,10 +2,11 @@
 import { withCommas } from '../../base/text/humanize.ts';
 import { argument, sh, type ShellText } from '../../base/text/shell.ts';
 import { countsAsDamage } from '../../check/outcome.ts';
-import { affectedBy, describeWhere, type ErrorCode, type FindingSink } from '../../errors.ts';
+import { affectedBy, describeWhere, type ErrorCode, type Finding, type FindingSink } from '../../errors.ts';
 import type { ExitStatus } from '../exit.ts';
 import { writeError } from '../output.ts';
 import { step } from '../../base/text/step.ts';
+import { shortenPaths, shortenRepeats } from './short-paths.ts';
 import { hintLines, wrapped } from './text.ts';
 
 /** Maximum number of notes printed for one code. Other findings are printed once. The rest are counted. */
@@ -14,6 +15,8 @@ const SHOWN_NOTES = 3;
 export class DamageReport {
   readonly #shownCounts = new Map<string, number>();
   readonly #hiddenCounts = new Map<ErrorCode, number>();
+  /** The files that a printed finding has named. */
+  readonly #namedFiles = new Set<string>();
   #damageCount = 0;
   /** Number of those findings that only name an encoding that is not supported. */
   #unsupportedCount = 0;
@@ -30,7 +33,7 @@ export class DamageReport {
 
   /** Prints a finding. Notes are printed too, but do not count as damage. */
   readonly sink: FindingSink = (finding) => {
-    const { severity, code, message, where } = finding;
+    const { severity, code } = finding;
     if (countsAsDamage({ severity })) this.#damageCount++;
     if (code === 'kube.unsupported') this.#unsupportedCount++;
     this.#hasDamagedFile ||= severity !== 'note' && affectedBy(finding) !== 'call';
@@ -42,8 +45,16 @@ export class DamageReport {
       return void this.#hiddenCounts.set(code, (this.#hiddenCounts.get(code) ?? 0) + 1);
     this.#shownCounts.set(group, shownCount + 1);
     const label = severity === 'note' ? 'Note' : affectedBy({ code }) === 'call' ? 'Skipped' : 'Damage';
-    writeError(wrapped('', `${label}: ${code}: ${message} [${describeWhere(where)}]`, 2));
+    writeError(wrapped('', `${label}: ${code}: ${this.#place(finding)}`, 2));
   };
+
+  /** Returns the message with its location. A long path is whole only where it is first named. */
+  #place({ message, where }: Finding): string {
+    const text = shortenPaths([...this.#namedFiles])(`${message} [${describeWhere(where)}]`);
+    if (where.file === undefined) return text;
+    this.#namedFiles.add(where.file);
+    return shortenRepeats(text, where.file);
+  }
 
   /** Returns the sentence for an empty list. After damage, the list may not be empty in the file. */
   describeNone(noun: string, path: string): string {

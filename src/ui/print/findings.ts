@@ -4,6 +4,7 @@ import { plural } from '../../base/text/humanize.ts';
 import { describeCode, describeWhere, type ErrorCode } from '../../errors.ts';
 import type { FindingJson } from '../report-entry.ts';
 import { hintSteps } from '../../base/text/step.ts';
+import { shortenPaths } from './short-paths.ts';
 import { hintLines, labeledLine } from './text.ts';
 
 const SHOWN_PAGES = 3;
@@ -20,7 +21,7 @@ function placedMessage({ message, where }: FindingJson, path: string): string {
     ...(offset !== null && { offset }),
     ...(inside && { file: inside.startsWith('..') ? file : inside }),
   });
-  return place ? `${message} [${place}]` : message;
+  return shortenPaths([path])(place ? `${message} [${place}]` : message);
 }
 
 /** Formats one finding with its location and hint. */

@@ -54,6 +54,9 @@ export function writeResult<Result, Call extends Pick<CommandCall, 'flags' | 'st
   if (format === 'json' || format === 'jsonl') return writeReport(`${encodeJson(result as ReportValue)}\n`);
   if (format === 'simple' && forms.text) return writeVerdicts(call, forms.text(result, call));
   const entries = forms.entries?.(result, call) ?? deriveEntries(result as object, format);
+  // The columns are taken from the entries, so a table without any would be a bare frame.
+  if (format === 'table' && entries.length === 0 && forms.text)
+    return writeVerdicts(call, forms.text(result, call));
   choosePrinter(call)({ entries, isLabeled: true });
 }
 

@@ -5,6 +5,7 @@
 import { escapeControls } from '../../base/text/go-text.ts';
 import { sh, type ShellText } from '../../base/text/shell.ts';
 import { type Hint, listSteps, type Sentence, step, type Step, toSteps } from '../../base/text/step.ts';
+import type { Shorten } from './short-paths.ts';
 
 const WIDTH_MAX = 100;
 /** On a narrower terminal, the labels of a report would leave no room for its text. */
@@ -62,9 +63,9 @@ export function labeledLine(label: string, sentence: Sentence): string {
 }
 
 /** Formats a list of a result, such as its warnings, with the same label for each item. */
-export function labeledLines(label: string, texts: readonly string[]): string {
+export function labeledLines(label: string, texts: readonly string[], shorten?: Shorten): string {
   return listSteps(texts)
-    .map((sentence) => labeledLine(label, sentence))
+    .map((sentence) => labeledLine(label, { ...sentence, text: shorten?.(sentence.text) ?? sentence.text }))
     .join('');
 }
 

@@ -26,9 +26,9 @@ test('prints the source and contents of the backup', () => {
   server     storage version 3.6.0
   backup     revision 25, 12 keys, 12 kB, verified
   SHA-256    ${'ab'.repeat(32)}
-  took       1.2s
 `,
   );
+  assert.match(saveText(RESULT, { verbose: true }), /\n {2}took {7}1\.2s\n$/);
   const old = saveText({ ...RESULT, storageVersion: null, keyCount: 1 }, { verbose: false });
   assert.match(old, /\n {2}server {5}version not reported\n {2}backup {5}revision 25, 1 key, /);
 });
