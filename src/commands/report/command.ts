@@ -39,7 +39,14 @@ export const reportCommand = defineOperation({
     'Kubernetes objects are named. Other keys can hold tokens or addresses, so only the prefixes that many of them share are shown.',
     'With a second input, it adds the differences from the first to the second. A damaged input also gets a report, and the exit code is then 3.',
   ],
-  operands: { usage: '<file|dir> [other]', min: 1, max: 2, areInputs: true, upstream: 'own' },
+  operands: {
+    usage: '<file|dir> [other]',
+    min: 1,
+    max: 2,
+    areInputs: true,
+    isOneBackup: true,
+    upstream: 'own',
+  },
   flags: FLAGS,
   isHashed: true,
   examples: [

@@ -1,10 +1,10 @@
 /** Chooses the one fact about space that explains the state of a database, for the top of a report. */
-import { plural } from '../../base/text/humanize.ts';
+import { humanizeBytes, plural } from '../../base/text/humanize.ts';
 import { sumBytes } from '../../inspect/space/rows.ts';
 import type { Figures, SpaceFigures } from './figures.ts';
 import { type Content, type Markup, markup, sizeData } from './markup.ts';
 import type { Redaction } from './redaction.ts';
-import { countedBytes, countedParts, isNearQuota, quotaShareText } from './quota.ts';
+import { countedBytes, countedParts, isNearlyFull, quotaShareText } from './quota.ts';
 
 /** Share of the file from which one key is remarkable in any database, and from which it explains a full one. */
 const KEY_SHARE_MIN = { remarkable: 0.5, full: 0.25 };
@@ -18,7 +18,7 @@ const REMAINING_SHARE_MIN = 0.8;
 export function explainState({ verified, space, quota }: Figures, redaction: Redaction): Content {
   if (typeof space !== 'object') return false;
   const hasAlarm = verified.facts.alarms?.includes('NOSPACE') ?? false;
-  if (hasAlarm || !isNearQuota(space, quota)) return explainSpace(space, { isFull: hasAlarm }, redaction);
+  if (hasAlarm || !isNearlyFull(space, quota)) return explainSpace(space, { isFull: hasAlarm }, redaction);
   const share = `${quotaShareText(space, quota)} of ${quota.isAssumed ? "etcd's default" : 'its'} quota`;
   return markup`The database has reached ${share}. ${explainSpace(space, { isFull: true }, redaction)}`;
 }
@@ -55,5 +55,7 @@ function explainSpace(space: SpaceFigures, { isFull }: { isFull: boolean }, reda
 /** Returns the sizes after a defragmentation by etcd, with and without a compaction before it. */
 export function forecastText({ forecast, levelBytes }: SpaceFigures): Content {
   if (!forecast || levelBytes !== undefined) return false;
-  return markup`A defragmentation would leave ${sizeData(forecast.defragmented.etcds)}, or ${sizeData(forecast.compacted.etcds)} after a compaction.`;
+  const [defragmented, compacted] = [forecast.defragmented.etcds, forecast.compacted.etcds];
+  const helps = humanizeBytes(compacted) !== humanizeBytes(defragmented);
+  return markup`A defragmentation would leave ${sizeData(defragmented)}${helps && markup`, or ${sizeData(compacted)} after a compaction`}.`;
 }

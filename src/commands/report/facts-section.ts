@@ -32,7 +32,9 @@ export function factsSection(figures: Figures, redaction: Redaction): Content {
   const answers: Content[] = [
     memberFact(facts, redaction),
     quotaFact(figures),
-    lastWriteAt ? fact('last write', timeText(lastWriteAt), 'estimated from the Kubernetes objects') : false,
+    lastWriteAt
+      ? fact('last write of Kubernetes', timeText(lastWriteAt), 'estimated from its objects')
+      : false,
   ];
   const numbers = Object.entries(NUMBERS).map(([name, label]) => {
     const value = facts[name as keyof typeof NUMBERS];

@@ -40,16 +40,23 @@ export function renderPage(figures: Figures, redaction: Redaction, nowMs: number
   const policy = `default-src 'none'; style-src 'sha256-${hash}'; base-uri 'none'; form-action 'none'`;
   const sections: Array<[id: string, title: string, content: Content]> = [
     ['space', 'Space', ifRead(space, (read) => spaceSection(read, redaction))],
-    ['largest', 'Largest keys', ifRead(space, (read) => largestSection(read, redaction))],
-    ['busiest', 'Busiest keys', ifRead(space, (read) => busiestSection(read, redaction))],
-    ['writes', 'Writes', ifRead(space, writesSection)],
-    ['pages', 'Pages', ifRead(pages, pagesSection)],
   ];
+  if (typeof space === 'object')
+    sections.push(
+      ['largest', 'Largest keys', largestSection(space, redaction)],
+      ['busiest', 'Busiest keys', busiestSection(space, redaction)],
+      ['writes', 'Writes', writesSection(space)],
+    );
+  // One error is enough.
+  if (typeof pages === 'object' || typeof space === 'object')
+    sections.push(['pages', 'Pages', ifRead(pages, pagesSection)]);
   if (other) sections.push(['differences', 'Differences', differences(verified, other, redaction)]);
   if (verified.findings.length > 0) sections.unshift(['findings', 'Findings', findings(verified, redaction)]);
   const firstFinding = (report: VerifyReport): Content => {
     const damage = report.findings.find(countsAsDamage);
-    return damage !== undefined && markup`The first finding: ${redaction.finding(damage).message}.`;
+    if (damage === undefined) return false;
+    const { message, place } = redaction.finding(withoutFile(damage, report.path));
+    return markup`The first finding: ${message}${place && ` (${place})`}.`;
   };
   const explanation = firstFinding(verified) || explainState(figures, redaction);
   const inputs = other && isRemarkable(other.verified) ? [verified, other.verified] : [verified];
@@ -90,8 +97,20 @@ function verdict(report: VerifyReport, explanation?: Content): Markup {
   const incomplete = layers.filter(({ status }) => status === 'incomplete').map(({ layer }) => layer);
   return markup`<div class="verdict ${tone}">
     <p><strong>${word}</strong> <span>${[...limit, ...(damageCount > 0 ? [plural(damageCount, 'finding')] : [])].join(', ')}</span></p>
-    <div>${explanation && markup`<p id="explanation">${explanation}</p>`}<p>${report.next.step?.kind === 'start' ? 'etcd can start from it.' : markup`Next: ${next}`}</p>
-    ${report.verdict === 'DAMAGED' && markup`<p class="note">${incomplete.length > 0 && `The damage has prevented a full check of the ${joinWithAnd(incomplete)}. `}The figures count only the readable data.</p>`}</div></div>`;
+    <div>${explanation && markup`<p id="explanation">${explanation}</p>`}<p>${report.next.step?.kind === 'start' ? describeStart(report) : markup`Next: ${next}`}</p>
+    ${report.verdict === 'DAMAGED' && markup`<p class="note">${incomplete.length > 0 && `The damage has prevented a full check of the ${joinWithAnd(incomplete)}. `}Any figures count only the readable data.</p>`}</div></div>`;
+}
+
+/** Names versions only if a newer etcd would fail, as after an upgrade. */
+function describeStart({ starts }: VerifyReport): string {
+  const oldest = starts.findIndex(({ obstacle }) => obstacle === undefined);
+  const limits = starts.slice(oldest).flatMap(({ version, obstacle, needs }) => {
+    if (obstacle !== undefined) return `etcd ${version} cannot.`;
+    if (!needs) return [];
+    return `etcd ${version} needs ${needs.release} or later${needs.setting ? ` with ${needs.setting}` : ''}.`;
+  });
+  const name = limits.length > 0 ? `etcd ${starts[oldest]!.version}` : 'etcd';
+  return [`${name} can start from it.`, ...limits].join(' ');
 }
 
 /** Leaves out the path of the input, which the page has already named. */

@@ -4,7 +4,7 @@ import { DEFAULT_QUOTA } from '../../datadir/start.ts';
 import { hostUsing } from '../../host/find.ts';
 import { readHostOptions } from '../../host/options.ts';
 import { Root } from '../../host/root.ts';
-import type { SpaceFigures } from './figures.ts';
+import type { SpaceReport } from '../../inspect/space/measure.ts';
 
 /** Share of the quota from which a database is nearly full. */
 const NEAR_SHARE = 0.8;
@@ -26,22 +26,22 @@ export function findQuota(path: string, given: number | undefined, { environment
 }
 
 /** Returns the parts of the file that the quota counts. */
-export function countedParts({ parts }: SpaceFigures): SpaceFigures['parts'] {
+export function countedParts({ parts }: SpaceReport): SpaceReport['parts'] {
   return parts.filter(({ what }) => what !== 'preallocated');
 }
 
-export function countedBytes(space: SpaceFigures): number {
+export function countedBytes(space: SpaceReport): number {
   return countedParts(space).reduce((sum, { bytes }) => sum + bytes, 0);
 }
 
 /** Returns whether the database is near its quota. Above an assumed quota, it shows only that the real one is higher. */
-export function isNearQuota(space: SpaceFigures, { bytes, isAssumed }: Quota): boolean {
+export function isNearlyFull(space: SpaceReport, { bytes, isAssumed }: Quota): boolean {
   const share = countedBytes(space) / bytes;
   return share >= NEAR_SHARE && !(isAssumed && share > 1);
 }
 
 /** Returns the used share of an enabled quota, such as `83 %`. It is rounded down, so that 100 % means full. */
-export function quotaShareText(space: SpaceFigures, { bytes }: Quota): string {
+export function quotaShareText(space: SpaceReport, { bytes }: Quota): string {
   const percent = Math.floor((100 * countedBytes(space)) / bytes);
   return percent === 0 ? 'under 1 %' : `${percent} %`;
 }

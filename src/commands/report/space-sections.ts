@@ -4,6 +4,7 @@ import { type SpaceRow, type SpaceSums, sumBytes } from '../../inspect/space/row
 import { forecastText } from './explanation.ts';
 import type { SpaceFigures } from './figures.ts';
 import { collapsed, type Content, countData, htmlTable, type Markup, markup, sizeData } from './markup.ts';
+import { countedBytes } from './quota.ts';
 import type { NameType, Redaction } from './redaction.ts';
 import { drawTreemap, type Tile } from './treemap.ts';
 import type { Groups, ObjectGroups } from './usage.ts';
@@ -31,7 +32,12 @@ export function spaceSection(space: SpaceFigures, redaction: Redaction): Markup 
       ? forecastText(space)
       : markup`That is the size of an equivalent bbolt file. The LevelDB has ${sizeData(levelBytes)}.`;
   const partRows = parts.map(({ what, bytes }) => [what, sizeData(bytes)]);
-  return markup`<p class="note">The database file has ${sizeData(sizeBytes)}. ${note}</p>
+  const usedBytes = countedBytes(space);
+  const size =
+    usedBytes === sizeBytes
+      ? markup`The database file has ${sizeData(sizeBytes)}.`
+      : markup`The database has ${sizeData(usedBytes)}. With preallocated space, its file has ${sizeData(sizeBytes)}.`;
+  return markup`<p class="note">${size} ${note}</p>
     ${drawParts(space)}
     ${space.rows.length > 0 && markup`<div class="views">${tabs}${views.map(([type, groups]) => view(type, groups, objects, redaction))}</div>`}
     ${collapsed('Table of the parts of the file', htmlTable('parts', ['part', 'size'], partRows))}`;
@@ -87,14 +93,17 @@ function view(
     ${collapsed(`Table by ${type}`, htmlTable(`space-${type}`, [type, ...SUM_HEADINGS], table))}</div>`;
 }
 
-export const largestSection = ({ largest }: SpaceFigures, redaction: Redaction): Markup =>
-  keysTable('largest-keys', 'The keys that take the most space, with their history.', largest, redaction);
+export function largestSection({ largest, hasNamespaces }: SpaceFigures, redaction: Redaction): Markup {
+  const names = redaction.shown === 'common' && !hasNamespaces ? ' --show-keys shows their names.' : '';
+  const note = `The keys that take the most space, with their history.${names}`;
+  return keysTable('largest-keys', note, largest, redaction);
+}
 
 export const busiestSection = ({ busiest }: SpaceFigures, redaction: Redaction): Markup =>
   keysTable('busiest-keys', 'The keys with the most stored revisions.', busiest, redaction);
 
 function keysTable(id: string, note: string, keys: readonly SpaceRow[], redaction: Redaction): Markup {
-  if (keys.length === 0) return markup`<p class="note">No keys were found.</p>`;
+  if (keys.length === 0) return markup`<p class="note">There are no readable keys.</p>`;
   const rows = keys.map((row) => [
     redaction.name('key', row.name),
     countData(row.recordCount),

@@ -8,9 +8,10 @@ import type { WriteBin } from './writes.ts';
 const BYTES_BASE = 112;
 const DELETES_BASE = 172;
 
-export function writesSection({ writes: { axis, bins } }: SpaceFigures): Markup {
+export function writesSection({ writes: { axis, bins, undatedCount } }: SpaceFigures): Markup {
   const [first, last] = [bins[0], bins.at(-1)];
-  if (!first || !last) return markup`<p class="note">No writes after the last compaction were found.</p>`;
+  if (!first || !last)
+    return markup`<p class="note">No readable write is newer than the last compaction.</p>`;
   const isTime = axis === 'time';
   const pointText = (position: number): string => (isTime ? timeText(position) : `revision ${position}`);
   const rangeText = ({ from, to }: WriteBin): string => {
@@ -42,7 +43,8 @@ export function writesSection({ writes: { axis, bins } }: SpaceFigures): Markup 
   const width = isTime
     ? plural((first.to - first.from) / 1000 + 1, 'second')
     : plural(first.to - first.from + 1, 'revision');
-  return markup`<p class="note">Since the last compaction, ${width} in each bar.${isTime && ' The times are estimated from those in the Kubernetes objects.'}</p>
+  return markup`<p class="note">Since the last compaction, ${width} in each bar.${isTime && ' The times are estimated from those in the Kubernetes objects.'}
+    ${undatedCount > 0 && `The last bar includes ${plural(undatedCount, 'write')} without a time, which can be much later.`}</p>
     <svg class="chart" height="${DELETES_BASE + 20}" role="img" aria-label="Writes by ${axis}">
     ${series('leaf', BYTES_BASE, 92, (bin) => bin.bytes)}
     ${series('branch', DELETES_BASE, 34, (bin) => bin.deleteCount)}

@@ -30,6 +30,8 @@ export interface Writes {
   axis: 'revision' | 'time';
   /** Bins of equal width, except for the last. */
   bins: WriteBin[];
+  /** Number of the writes after the last time in the data. The last bin of times includes them. */
+  undatedCount: number;
 }
 
 /** Divides the inclusive range into at most `countMax` empty bins, whose width is a multiple of `unit`. */
@@ -102,13 +104,15 @@ export class WriteTally {
 
   finish(): Writes {
     const dated = this.#listDated();
-    if (!this.#isCovered(dated)) return { axis: 'revision', bins: this.#bins };
+    if (!this.#isCovered(dated)) return { axis: 'revision', bins: this.#bins, undatedCount: 0 };
     const bins = divide(wholeSeconds(dated[0]!), wholeSeconds(dated.at(-1)!), BINS_MAX, 1000);
-    for (const { to, putCount, deleteCount, bytes } of this.#slices) {
+    let undatedCount = 0;
+    for (const { from, to, putCount, deleteCount, bytes } of this.#slices) {
+      if (from > dated.at(-1)!.revision) undatedCount += putCount + deleteCount;
       const point = dated[Math.max(0, partitionPoint(dated, ({ revision }) => revision <= to) - 1)]!;
       addWrites(findBin(bins, wholeSeconds(point)), putCount, deleteCount, bytes);
     }
-    return { axis: 'time', bins };
+    return { axis: 'time', bins, undatedCount };
   }
 
   /** A lease holds the time of its write, but another object can keep older times. So leases set the start. */

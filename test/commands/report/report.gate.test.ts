@@ -212,7 +212,15 @@ test('shows a burst of writes at its time, despite old times in objects and a wr
   );
   assert.deepEqual(bins[30]!.slice(0, 2), ['2026-03-02T09:05:00Z', 501]);
   assert.equal(sum(bins.map((bin) => bin[1])), records.length);
-  assert.equal(factOf(html, 'last write')?.[0], '2026-03-02T09:09:50Z');
+  assert.equal(factOf(html, 'last write of Kubernetes')?.[0], '2026-03-02T09:09:50Z');
+  assert.doesNotMatch(html, /without a time/);
+});
+
+test('says how many writes follow the last time', async () => {
+  const records = Array.from({ length: 100 }, (_, i) =>
+    i < 70 ? renewal(i + 2, i) : put(i + 2, `key-${i}`),
+  );
+  assert.match(await htmlOf(backupOf(records)), /The last bar includes 30 writes without a time/);
 });
 
 test('shows the writes by revision if only a few of them have times', async () => {
@@ -256,6 +264,29 @@ test('compares the size with the given quota, that of the host, or the default',
   };
   assert.equal(await quotaOf(own), 'under 1 % of 8.0 GB');
   assert.match(await quotaOf(INPUTS['a data directory']), /default/);
+});
+
+test('gives the size that the quota counts beside that of a preallocated file', async () => {
+  const path = fileOf(Buffer.concat([readFileSync(AFTER).subarray(0, -32), Buffer.alloc(256 * PAGE)]));
+  const [, used, whole] = /The database has <data value="(\d+)".*?its file has <data value="(\d+)"/.exec(
+    await htmlOf(path),
+  )!;
+  assert.equal(Number(whole) - Number(used), 256 * PAGE);
+});
+
+test('repeats the command with the newest backup of a folder', async (t) => {
+  const backups = scratch(t);
+  cpSync(AFTER, join(backups, 'a.db'));
+  const { stderr } = await runCommand(['report', backups, '-o', '-']);
+  assert.ok(stderr.includes(`etcdkit report ${join(backups, 'a.db')} --output=-`), stderr);
+});
+
+test('names the newer versions that cannot start', async () => {
+  assert.match(
+    await htmlOf(fixture('datadir/learners-3.5.19.tar.gz')),
+    /<p>etcd 3.5 can start from it. etcd 3.6 cannot. etcd 3.7 cannot.</,
+  );
+  assert.match(await htmlOf(memberDir('3.6')), /<p>etcd can start from it.</);
 });
 
 test('names the input in no finding', async () => {
@@ -315,6 +346,8 @@ test('reports a data directory without a database', async () => {
     next,
   );
   assert.match(html, /<h2>Space<\/h2><p class="note">Not available/);
+  assert.equal(html.split('Not available').length, 2);
+  assert.match(html, /The first finding: [^<]*\(member\/snap\/db\)\./);
 });
 
 test('writes nothing for a missing or foreign input, or into an input', async () => {
