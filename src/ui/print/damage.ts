@@ -6,7 +6,7 @@ import { affectedBy, describeWhere, type ErrorCode, type Finding, type FindingSi
 import type { ExitStatus } from '../exit.ts';
 import { writeError } from '../output.ts';
 import { step } from '../../base/text/step.ts';
-import { shortenPaths, shortenRepeats } from './short-paths.ts';
+import { hasLongName, shortenPaths, shortenRepeats } from './short-paths.ts';
 import { hintLines, wrapped } from './text.ts';
 
 /** Maximum number of notes printed for one code. Other findings are printed once. The rest are counted. */
@@ -15,7 +15,7 @@ const SHOWN_NOTES = 3;
 export class DamageReport {
   readonly #shownCounts = new Map<string, number>();
   readonly #hiddenCounts = new Map<ErrorCode, number>();
-  /** The files that a printed finding has named. */
+  /** The files with long names that a printed finding has named. */
   readonly #namedFiles = new Set<string>();
   #damageCount = 0;
   /** Number of those findings that only name an encoding that is not supported. */
@@ -48,11 +48,12 @@ export class DamageReport {
     writeError(wrapped('', `${label}: ${code}: ${this.#place(finding)}`, 2));
   };
 
-  /** Returns the message with its location. A long path is whole only where it is first named. */
+  /** Returns the message with its location. A long file name is whole only where it is first named. */
   #place({ message, where }: Finding): string {
     const text = shortenPaths([...this.#namedFiles])(`${message} [${describeWhere(where)}]`);
     if (where.file === undefined) return text;
-    this.#namedFiles.add(where.file);
+    // Another input can have a file with the same short name, such as `member/snap/db`.
+    if (hasLongName(where.file)) this.#namedFiles.add(where.file);
     return shortenRepeats(text, where.file);
   }
 

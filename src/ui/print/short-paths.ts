@@ -9,6 +9,8 @@ const NAME_LENGTH_MAX = 32;
 
 export type Shorten = (sentence: string) => string;
 
+export const hasLongName = (path: string): boolean => basename(path).length > NAME_LENGTH_MAX;
+
 /** Returns a function that replaces each long one of `paths` with its end, such as `…-k4-7b114207.db.gz`. */
 export function shortenPaths(paths: readonly string[]): Shorten {
   // One path can contain another.
@@ -26,7 +28,7 @@ export function shortenRepeats(sentence: string, path: string): string {
 /** Returns the shortest end of `path` that begins at a separator, and with which no other path ends. */
 function shorten(path: string, paths: readonly string[]): string {
   const others = paths.filter((other) => other !== path);
-  const separator = basename(path).length > NAME_LENGTH_MAX ? /^[/_-]/ : /^\//;
+  const separator = hasLongName(path) ? /^[/_-]/ : /^\//;
   for (let start = path.length - TAIL_LENGTH_MIN; start > 0; start--) {
     const tail = path.slice(start);
     if (separator.test(tail) && !others.some((other) => other.endsWith(tail))) return `…${tail}`;

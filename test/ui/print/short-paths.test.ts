@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
-import { copyFileSync, truncateSync } from 'node:fs';
-import { join } from 'node:path';
+import { copyFileSync, mkdirSync, truncateSync } from 'node:fs';
+import { dirname, join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { shortenPaths } from '../../../src/ui/print/short-paths.ts';
 import { runCommand } from '../../support/command.ts';
@@ -10,8 +10,9 @@ import { scratch } from '../../support/scratch.ts';
 const NAME = 'etcd-20260302T030000.000Z-000000000000000a-cp1-r6-k4-7b114207.db';
 const FOLDER = '/srv/incidents/2026-03-02/production/eu-west-1/control-plane';
 
-function truncatedBackup(t: TestContext): string {
-  const path = join(scratch(t), NAME);
+function truncatedBackup(t: TestContext, name = NAME): string {
+  const path = join(scratch(t), name);
+  mkdirSync(dirname(path), { recursive: true });
   copyFileSync(fixture('snap/snap-3.6.db'), path);
   truncateSync(path, 20_000);
   return path;
@@ -33,6 +34,13 @@ test('a reader names a long path once in its findings', async (t) => {
   const findings = stderr.split('\n').filter((line) => line.startsWith('Damage: '));
   assert.ok(findings.length > 1, stderr);
   assert.equal(findings.join().split(NAME).length - 1, 1);
+});
+
+test('a reader keeps the path of a file whose name another input can have', async (t) => {
+  const { stderr } = await runCommand(['kv', 'ls', truncatedBackup(t, `${FOLDER}/cp1/member/snap/db`)]);
+  const findings = stderr.split('\n').filter((line) => line.startsWith('Damage: '));
+  assert.ok(findings.length > 1, stderr);
+  for (const line of findings) assert.match(line, /\/cp1\//);
 });
 
 for (const line of [
