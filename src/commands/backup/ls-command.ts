@@ -46,7 +46,7 @@ export const backupLsCommand = defineOperation({
   run,
 });
 
-/** Lists the backups that `backup` has stored in a directory or at an `s3://` prefix. An old one is no error, so check `tooOld`. */
+/** Lists the backups that `backup` has stored in a directory or at an `s3://` prefix. An old one is no error, so check `tooOld`. Throws `io.` and `s3.` errors. */
 export const backupLs = backupLsCommand.call;
 
 async function run(
