@@ -136,7 +136,8 @@ describe('an archive input', () => {
           assert.deepEqual(textOf(actual), expected, path);
           // A LevelDB is not copied if the command reads only the WAL.
           const isCopied = on !== 'log' || !path.endsWith(LEVEL);
-          assert.equal(actual.stderr.search(TOLD) >= 0, isCopied, actual.stderr);
+          const { stderr } = await run([...args, '--log-level=info'], path);
+          assert.equal(TOLD.test(stderr), isCopied, stderr);
           assert.ok(!`${actual.stdout}${actual.stderr}`.includes(temporary));
           assert.deepEqual(readdirSync(temporary), []);
         }
@@ -147,14 +148,13 @@ describe('an archive input', () => {
   test('is left unchanged', () => assert.deepEqual(treeOf(given), asGiven));
 });
 
-/** Matches the notices about unpacking or copying the input. */
-const TOLD = /^.*state-[23].*: (?:unpacked|a LevelDB, copied) to a temporary file, .*\n/gm;
+/** Matches the log lines about unpacking or copying the input. */
+const TOLD = /state-[23].*: (?:unpacked|a LevelDB, copied) to a temporary file, /;
 
 /** Returns the output with the plain input's name, and without nondeterministic parts. */
 function textOf({ raw, stderr, exitCode }: CommandResult): unknown {
   const [output, errors] = [raw.stdout.toString('latin1'), stderr].map((text) =>
     text
-      .replaceAll(TOLD, '')
       // The page of `report` says which file its SHA-256 is of.
       .replace(/"sizeBytes":\d+(?=,"inputs")/, '')
       // `verify` reports the time and the size of the file as it is stored.
