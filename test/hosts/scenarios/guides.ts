@@ -116,6 +116,7 @@ export const deletedNamespace: Scenario = {
     const extract = await nextCommand(operator, h1, list!);
     await expectSuccess(operator, h1, await nextCommand(operator, h1, extract));
     assert.equal(await h1.run('kube -n shop get secret db -o jsonpath={.data.user} | base64 -d'), 'shop');
+    await h1.run('rm -rf now.db shop-*');
   },
 };
 
