@@ -116,7 +116,7 @@ function main(): number {
   mkdirSync(cacheFolder(), { recursive: true });
   const failed = builds.filter((version) => {
     const why = provide(version);
-    const requirement = version === '3.4' ? 'the packages of Debian 12' : 'Go 1.26';
+    const requirement = version === '3.4' ? 'the packages of Debian 12' : 'Go 1.27';
     if (why !== undefined) shout([`etcd ${version} did not build. It needs ${requirement}.`, why]);
     return why !== undefined;
   });

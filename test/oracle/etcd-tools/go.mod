@@ -1,6 +1,6 @@
 module etcdkit/oracle/etcd-tools
 
-go 1.26.0
+go 1.27.0
 
 tool (
 	go.etcd.io/etcd/v3/tools/etcd-dump-db
