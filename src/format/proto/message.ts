@@ -145,7 +145,15 @@ function decodeFields(plan: Plan, cursor: Cursor, depth: number, into = emptyMes
       continue;
     }
     try {
-      decodeField(entry, tag & 7, cursor, depth, into);
+      // This function calls itself directly. With two frames for each level, the deepest request would fill the stack.
+      if (entry.field.kind === 'message' && (tag & 7) === WIRE_TYPE.bytes) {
+        const content = cursor.split(readEnd(cursor));
+        setField(
+          entry,
+          decodeFields(planWithin(entry.field), content, depth + 1, mergeBase(entry, into)),
+          into,
+        );
+      } else decodeScalarField(entry, tag & 7, cursor, into);
     } catch (error) {
       throw inField(entry.key, error);
     }
@@ -185,7 +193,7 @@ function keepUnknown(into: Loose, piece: Uint8Array): void {
   else into[REST] = { ...into[REST], unknown: [piece] };
 }
 
-function decodeField(entry: Entry, wireType: number, cursor: Cursor, depth: number, into: Loose): void {
+function decodeScalarField(entry: Entry, wireType: number, cursor: Cursor, into: Loose): void {
   const { key, field } = entry;
   const expected = wireTypeOf(field.kind);
   if (field.isRepeated && wireType === WIRE_TYPE.bytes && expected === WIRE_TYPE.varint) {
@@ -200,15 +208,16 @@ function decodeField(entry: Entry, wireType: number, cursor: Cursor, depth: numb
       where: cursor.where(),
     });
   }
-  for (const rival of entry.rivals) if (into[rival] !== undefined) delete into[rival];
-  let value: unknown;
-  if (field.kind !== 'message') value = decodeScalar(field.kind, cursor);
-  else {
-    // Repeated occurrences of a singular message are merged. In a oneof, the last member wins.
-    const isMerged = !field.isRepeated && field.group === undefined && into[key] !== undefined;
-    const base = isMerged ? (into[key] as Loose) : undefined;
-    value = decodeFields(planWithin(field), cursor.split(readEnd(cursor)), depth + 1, base);
-  }
+  setField(entry, decodeScalar(field.kind, cursor), into);
+}
+
+/** Returns the earlier occurrence of a singular message, with which the next is merged. In a oneof, the last member wins. */
+function mergeBase({ key, field }: Entry, into: Loose): Loose | undefined {
+  return field.isRepeated || field.group !== undefined ? undefined : (into[key] as Loose | undefined);
+}
+
+function setField({ key, field, rivals }: Entry, value: unknown, into: Loose): void {
+  for (const rival of rivals) if (into[rival] !== undefined) delete into[rival];
   if (isNonUtf8(field, value)) into[REST] = { ...into[REST], hasNonUtf8: true };
   if (field.isRepeated) (into[key] as unknown[]).push(value);
   else into[key] = value;
