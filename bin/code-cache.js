@@ -1,6 +1,6 @@
 'use strict';
 // Runs the bundle with V8's code cache, which saves parsing it on each start. The build writes the cache for its own
-// runtime, and other runtimes parse the bundle. Node has such a cache of its own only since version 22.
+// runtime, and other runtimes parse the bundle. Node's own cache would write a file on the first run.
 const { existsSync, readFileSync, writeFileSync } = require('node:fs');
 const { join } = require('node:path');
 const { Script } = require('node:vm');

@@ -1,10 +1,11 @@
 'use strict';
 // This file is ES5 and CommonJS, so that every Node version can parse it and print the message.
 (function (version) {
-  var parts = version.split('.').map(Number);
-  if (parts[0] > 20 || (parts[0] === 20 && parts[1] >= 19)) return;
+  if (parseInt(version, 10) >= 26) return;
+  // The binary has its own Node.js.
+  if (process.getBuiltinModule && process.getBuiltinModule('node:sea').isSea()) return;
   process.stderr.write(
-    'Error: etcdkit needs Node.js 20.19 or later, but this is Node.js ' +
+    'Error: etcdkit needs Node.js 26 or later, but this is Node.js ' +
       version +
       '\n' +
       '  hint: use the etcdkit binary, which needs no Node.js\n',

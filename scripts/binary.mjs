@@ -16,6 +16,7 @@ import { bundle, licensesOf } from './bundle.mjs';
 import { readArguments, releaseName, run, say, TAR, writeSums } from './release.mjs';
 import { ARCHITECTURES, CACHE, runtimeOf, RUNTIMES } from './runtime.mjs';
 
+/** Later versions need libatomic, which a plain Debian lacks. The binary must start on a host that can install nothing. */
 const NODE_MAJOR = 24;
 const PROGRAM = 'dist/program/etcdkit.cjs';
 /** The workers of a single executable cannot run its program. A copy of all of it would cost each of them 70 MB. */

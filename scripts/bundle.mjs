@@ -16,7 +16,8 @@ const PACKAGE_PATH = '/etcdkit-bundle/node_modules/package/lib/index.js';
 const COMMON = {
   bundle: true,
   platform: 'node',
-  target: 'node20',
+  // The binary contains this version.
+  target: 'node24',
   minify: true,
   // Unused parts of the AWS SDK are dropped only from its ES modules.
   mainFields: ['module', 'main'],

@@ -11,21 +11,17 @@ permissions:
 
 jobs:
   gate:
-    strategy:
-      fail-fast: false
-      matrix:
-        node: [20, 24]
     runs-on: ubuntu-24.04
     timeout-minutes: 90
     # The tests take etcd 3.4 from the packages of Debian 12.
     container:
-      image: node:${{ matrix.node }}-bookworm
+      image: node:26-bookworm
       options: --init --tmpfs /dev/shm:exec,size=10g
     steps:
       - uses: actions/checkout@v4
       - uses: actions/setup-go@v5
         with:
-          go-version: '1.26'
+          go-version: '1.27'
           cache-dependency-path: test/oracle/*/go.sum
       - run: .ci/install fish lsof strace zsh
       - run: .ci/run
@@ -37,6 +33,6 @@ jobs:
       - uses: actions/checkout@v4
       - uses: actions/setup-node@v4
         with:
-          node-version: 24
+          node-version: 26
       - run: npm start
       - run: npm test

@@ -15,6 +15,7 @@ jobs:
       matrix:
         script:
           - test:full -- unit static release
+          - test:full -- runtimes
           - test:full -- fuzz
           - test:full -- crash hostile
           - test:full -- oracle --shard 1/2
@@ -25,13 +26,13 @@ jobs:
     timeout-minutes: 120
     # The image is built from the packages of Debian 12, and some tests mount file systems.
     container:
-      image: node:20-bookworm
+      image: node:26-bookworm
       options: --init --privileged --tmpfs /dev/shm:exec,size=10g
     steps:
       - uses: actions/checkout@v4
       - uses: actions/setup-go@v5
         with:
-          go-version: '1.26'
+          go-version: '1.27'
           cache-dependency-path: test/oracle/*/go.sum
       - run: .ci/install fish lsof strace zsh
       - run: npm run ${{ matrix.script }}

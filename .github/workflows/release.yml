@@ -21,7 +21,7 @@ jobs:
       - uses: actions/checkout@v4
       - uses: actions/setup-node@v4
         with:
-          node-version: 24
+          node-version: 26
       - run: .ci/release "$GITHUB_REF_NAME"
         env:
           GH_TOKEN: ${{ github.token }}

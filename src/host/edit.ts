@@ -54,11 +54,9 @@ function editSetting(host: Host, change: Change, read: Read): Edit {
   return values.has(change.name) ? undefined : addPodFlag(host, change, read);
 }
 
-const escaped = (text: string): string => text.replaceAll(/[^\w\s]/g, '\\$&');
-
 /** Replaces the only use of a flag. A second use can be that of another container, or the one that counts. */
 function editFlag(files: Service['files'], { name, value, old }: Change & { old: string }, read: Read): Edit {
-  const use = new RegExp(`(?<!^\\s*#.*)--${name}(?:=| +)(["']?)${escaped(old)}\\1(?=["'\\s]|$)`, 'gm');
+  const use = new RegExp(`(?<!^\\s*#.*)--${name}(?:=| +)(["']?)${RegExp.escape(old)}\\1(?=["'\\s]|$)`, 'gm');
   const holders = files.flatMap(({ path }) => Array.from(read(path).matchAll(use), () => path));
   const [path] = holders;
   return holders.length === 1 ? [path!, read(path!).replace(use, `--${name}=${value}`)] : undefined;

@@ -1,6 +1,5 @@
 /** Draws conclusions from the names of backups. A series is the backups of one cluster id from one source. */
 import { basename } from 'node:path';
-import { groupBy } from '../base/groups.ts';
 import { formatId } from '../format/ids.ts';
 import { type BackupName, isUsable, parseBackupName } from './backup-name.ts';
 
@@ -27,7 +26,7 @@ export function parseBackupPaths(paths: readonly string[]): NamedBackup[] {
 
 /** Returns the series in the order of their first backups. Each keeps the order of `backups`. */
 export function groupBySeries<T extends SeriesId>(backups: readonly T[]): T[][] {
-  return [...groupBy(backups, describeSeries).values()];
+  return [...Map.groupBy(backups, describeSeries).values()];
 }
 
 export function describeSeries({ clusterId, source }: SeriesId): string {
@@ -41,17 +40,15 @@ export function describeSilentSeries(
 ): string[] {
   const backups = parseBackupPaths(paths).filter((backup) => isUsable(backup) && backup.timeMs <= nowMs);
   const withSource = new Set(backups.flatMap(({ clusterId, source }) => (source ? clusterId : [])));
-  return (
-    groupBySeries(backups)
-      .map((series) => series.at(-1)!)
-      .filter((last) => last !== backups.at(-1) && nowMs - last.timeMs > maxAgeMs)
-      // The job that wrote names without a source goes on with one.
-      .filter(({ clusterId, source }) => source !== undefined || !withSource.has(clusterId))
-      .map((last) => {
-        const day = new Date(last.timeMs).toISOString().slice(0, 10);
-        return `${describeSeries(last)} has had no backup since ${day}: check its job, or move its files away`;
-      })
-  );
+  return groupBySeries(backups)
+    .map((series) => series.at(-1)!)
+    .filter((last) => last !== backups.at(-1) && nowMs - last.timeMs > maxAgeMs)
+    // The job that wrote names without a source goes on with one.
+    .filter(({ clusterId, source }) => source !== undefined || !withSource.has(clusterId))
+    .map((last) => {
+      const day = new Date(last.timeMs).toISOString().slice(0, 10);
+      return `${describeSeries(last)} has had no backup since ${day}: check its job, or move its files away`;
+    });
 }
 
 /** Returns each fall of the revision, or of the key count by more than half. `backups` are in order of time. */

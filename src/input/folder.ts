@@ -103,8 +103,7 @@ async function readDatabaseKind(path: string, context: Context): Promise<'v2' | 
   if (!object) return 'absent';
   const { sizeBytes = Infinity } = object;
   if (sizeBytes > V2_DATABASE_SIZE_MAX) return 'other';
-  const chunks: Uint8Array[] = [];
-  for await (const chunk of readObject(path, context)) chunks.push(chunk);
+  const chunks = await Array.fromAsync(readObject(path, context));
   return detectKind(() => new MemorySource(Buffer.concat(chunks)));
 }
 

@@ -216,8 +216,8 @@ describe('accepts a valid history', () => {
     test(what, () => assert.deepEqual(check(records, marks).findings, []));
   }
 
-  test('with random changes and compactions', () => {
-    fc.assert(
+  test('with random changes and compactions', async () => {
+    await fc.assert(
       fc.property(histories({ isStrict: true }), (steps) => {
         const { records, scheduled, finished, revision, liveKeyCount } = play(steps);
         const { findings, history } = check(
@@ -235,9 +235,9 @@ describe('accepts a valid history', () => {
     );
   });
 
-  test('but detects a record removed from it', () => {
+  test('but detects a record removed from it', async () => {
     const history = histories({ isStrict: true }).filter((one) => play(one).records.length > 3);
-    fc.assert(
+    await fc.assert(
       fc.property(history, fc.nat(), (steps, n) => {
         const { records, scheduled, finished } = play(steps);
         const compactRevision = Math.max(scheduled ?? -1, finished ?? -1);

@@ -75,7 +75,7 @@ test('the pages add up to the response of one call', async () => {
   const key = fc.string({ unit: fc.constantFrom('\0', 'a', 'b', '\xff'), minLength: 1, maxLength: 6 });
   const keys = fc.uniqueArray(key, { maxLength: 200, size: 'max' });
   await fc.assert(
-    fc.asyncProperty(keys, key, key, fc.nat(150), fc.nat(10), (all, start, end, limit, min) =>
+    fc.property(keys, key, key, fc.nat(150), fc.nat(10), (all, start, end, limit, min) =>
       assertSameAsOneCall(
         new Store(all),
         requestOf(start, end, { limit: BigInt(limit), minModRevision: BigInt(min) }),

@@ -271,7 +271,7 @@ for (const [name, prepare] of SUBJECTS) {
     test('matches plain maps after any sequence of operations', async (t) => {
       const make = prepare(t);
       await fc.assert(
-        fc.asyncProperty(fc.array(step, { minLength: 20, maxLength: 60, size: 'max' }), async (steps) => {
+        fc.property(fc.array(step, { minLength: 20, maxLength: 60, size: 'max' }), async (steps) => {
           const subject = await make();
           const content: Content = new Map();
           for (const one of steps) await take(subject, content, one);

@@ -34,8 +34,8 @@ test('a member id depends on the join time but not on the order of peer URLs', (
   );
 });
 
-test('formats ids as unpadded hex', () => {
-  fc.assert(
+test('formats ids as unpadded hex', async () => {
+  await fc.assert(
     fc.property(fc.bigInt({ min: 0n, max: 2n ** 64n - 1n }), (id) => assert.equal(parseId(formatId(id)), id)),
   );
   for (const bad of ['', '0a', 'G', 'A', '10000000000000000', '0x1', ' 1'])

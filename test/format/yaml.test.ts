@@ -49,8 +49,8 @@ test('reads 100 levels, and names the limit beyond them', () => {
   }
 });
 
-test('writes manifests from which YAML 1.1 and 1.2 read the same values', () => {
-  for (const object of manifestSamples(200)) {
+test('writes manifests from which YAML 1.1 and 1.2 read the same values', async () => {
+  for (const object of await manifestSamples(200)) {
     const text = toYaml(object);
     for (const version of ['1.1', '1.2'] as const) {
       const back = parseYaml(text, { version, intAsBigInt: true }) as JsonObject;
@@ -59,8 +59,8 @@ test('writes manifests from which YAML 1.1 and 1.2 read the same values', () => 
   }
 });
 
-test('writes the same text as the library alone', () => {
-  for (const sample of manifestSamples(500)) {
+test('writes the same text as the library alone', async () => {
+  for (const sample of await manifestSamples(500)) {
     // A value stays in the test if its use as a key leaves the whole object to the library.
     const { z } = sample;
     const nested = { a: [[z ?? null, [], {}], { b: { c: z, d: undefined }, e: { f: undefined } }], z };

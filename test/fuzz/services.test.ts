@@ -60,7 +60,10 @@ describe(`services, seed ${SEED}`, () => {
     test(`${path} returns a response or a status`, async () => {
       const services = new MemoryServices();
       const random = randomFor(SEED, index);
-      const messages = fc.sample(arbitraryMessage(KINDS[path]!.request), { numRuns: REQUESTS, seed: SEED });
+      const messages = await fc.sample(arbitraryMessage(KINDS[path]!.request), {
+        numRuns: REQUESTS,
+        seed: SEED,
+      });
       for (const message of messages) {
         const requests = [KINDS[path]!.request.encode(message as never), bytesOf(random)];
         for (const bytes of requests) {

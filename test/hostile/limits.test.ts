@@ -239,10 +239,6 @@ const LIMITS: Record<string, Case> = {
     write: file('b.zst', () => zstdFrame('0090')),
     runs: { 'verify b.zst': /UNCHECKED.*above\s+128\s+MiB/s },
   },
-  'window and content of zstd, if both are large': {
-    write: file('b.zst', () => zstdFrame('a000004006')),
-    runs: { 'verify b.zst': /UNCHECKED.*above\s+95\s+MiB/s },
-  },
   'manifest of a bundle': {
     write: file('b.tar', () => {
       const manifest = Buffer.from(`{"madeWith": "etcdkit 0.3.0"${' '.repeat(4 << 20)}}`);

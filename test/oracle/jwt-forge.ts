@@ -48,7 +48,7 @@ export function makeKeys(algorithm: Algorithm, folder: string, name = 'key'): Ke
   const oldType = algorithm.startsWith('ES') ? 'sec1' : 'pkcs1';
   const privateText = privateKey.export({ format: 'pem', type: isOldForm ? oldType : 'pkcs8' });
   const isOldPublic = algorithm === 'RS256' || algorithm === 'PS256';
-  const publicText = String(publicKey.export({ format: 'pem', type: isOldPublic ? 'pkcs1' : 'spki' }));
+  const publicText = publicKey.export({ format: 'pem', type: isOldPublic ? 'pkcs1' : 'spki' });
   const publicFile = join(folder, `${name}.public`);
   writeFileSync(privateFile, privateText);
   writeFileSync(publicFile, publicText);

@@ -32,8 +32,12 @@ function simulateMac(t: TestContext): void {
     throw Object.assign(new Error('the file is locked'), { code: 'EAGAIN' });
   });
   const hidden = (path: string): string => (/^\/proc\b/.test(path) ? `/absent${path}` : path);
-  t.mock.method(fs, 'readFileSync', (path: string, options: never) => readFileSync(hidden(path), options));
-  t.mock.method(fs, 'readdirSync', (path: string, options: never) => readdirSync(hidden(path), options));
+  t.mock.method(fs, 'readFileSync', (path: string, options: BufferEncoding) =>
+    readFileSync(hidden(path), options),
+  );
+  t.mock.method(fs, 'readdirSync', (path: string, options?: BufferEncoding) =>
+    readdirSync(hidden(path), options),
+  );
   syncBuiltinESMExports();
   const bin = scratch(t);
   fs.symlinkSync(findOnPath('lsof')!, join(bin, 'lsof'));

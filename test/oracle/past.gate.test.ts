@@ -26,7 +26,7 @@ async function makeHistory(t: TestContext, { endpoint }: EtcdServer, folder: str
   t.after(() => client.close());
   const served = new Map<number, string>();
   const backups: Array<{ path: string; revision: number }> = [];
-  const steps = fc.sample(STEP, { seed, numRuns: 20 * ROUND_COUNT });
+  const steps = await fc.sample(STEP, { seed, numRuns: 20 * ROUND_COUNT });
   for (const [at, { kind, key }] of steps.entries()) {
     const put = { key, value: Buffer.from(`${seed}-${at}`) };
     if (kind === 'delete') await client.call('DeleteRange', { key });

@@ -3,6 +3,7 @@
  * tests themselves. `ETCDKIT_BACKEND` selects our engine.
  */
 import { join } from 'node:path';
+import type { TestContext } from 'node:test';
 import { setTimeout as delay } from 'node:timers/promises';
 import { projectRoot } from '../support/project.ts';
 import { isFull } from '../support/tier.ts';
@@ -57,20 +58,12 @@ export function startSubject(options: StartOptions, line?: Version): Promise<Etc
   return startServer(subjectProgram(line), options);
 }
 
-/** The required part of a test context. Node 20 has `passed`, but its type declarations do not. */
-interface Scope {
-  after(run: () => Promise<unknown>): void;
-  diagnostic(text: string): void;
-  readonly passed?: boolean;
-}
-
 /** Kills a server after the test. If the test failed, prints the end of the server's log. */
-export function endAfter(t: Scope, serverNow: () => EtcdServer | undefined): void {
+export function endAfter(t: TestContext, serverNow: () => EtcdServer | undefined): void {
   t.after(async () => {
     const server = serverNow();
     if (server === undefined) return;
-    if (t.passed === false)
-      t.diagnostic(`the log of ${server.label} ends:\n${server.log().slice(-LOG_SHOWN)}`);
+    if (!t.passed) t.diagnostic(`the log of ${server.label} ends:\n${server.log().slice(-LOG_SHOWN)}`);
     await server.kill();
   });
 }
@@ -80,7 +73,7 @@ export function endAfter(t: Scope, serverNow: () => EtcdServer | undefined): voi
  * given, each serves plaintext health checks on one, because its client URL may be hard to reach.
  */
 export async function startBoth(
-  t: Scope,
+  t: TestContext,
   folder: string,
   options: Partial<StartOptions> = {},
   healthPorts?: readonly [number, number],

@@ -30,9 +30,9 @@ test('etcd exits at the rejected samples', { skip }, async (t) => {
   for (const [text] of REJECTED_YAML) assert.match(await outputFor(t, text), /yaml: /, text);
 });
 
-test('Go reads the same values from our manifests', { skip: skipReason('3.7') }, () => {
+test('Go reads the same values from our manifests', { skip: skipReason('3.7') }, async () => {
   const deep = parseJson(`${'{"a":'.repeat(1000)}"\u0085"${'}'.repeat(1000)}`) as JsonObject;
-  const objects = [deep, ...manifestSamples(10_000)];
+  const objects = [deep, ...(await manifestSamples(10_000))];
   const documents = objects.map(toYaml);
   const lines = execFileSync('go', ['run', '-mod=readonly', '../yaml-to-json/main.go'], {
     cwd: sourceFolder('3.7'),

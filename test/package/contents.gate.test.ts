@@ -91,18 +91,15 @@ for (const program of ['bin/etcdkit.js', 'dist/program/etcdkit.cjs']) {
   test(`${program} rejects a Node that is too old`, (t) => {
     const preload = join(scratch(t), 'version.cjs');
     for (const [version, code] of [
-      ['18.20.4', 5],
-      ['20.9.0', 5],
-      ['20.19.0', 0],
-      ['22.1.0', 0],
+      ['8.17.0', 5],
+      ['24.24.0', 5],
+      ['26.0.0', 0],
+      ['28.1.0', 0],
     ] as const) {
       writeFileSync(preload, `Object.defineProperty(process.versions, 'node', { value: '${version}' });`);
       const { status, stderr } = spawnSync(process.execPath, ['-r', preload, join(ROOT, program), 'version']);
       assert.equal(status, code, version);
-      assert.equal(
-        stderr.includes(`needs Node.js 20.19 or later, but this is Node.js ${version}`),
-        code !== 0,
-      );
+      assert.equal(stderr.includes(`needs Node.js 26 or later, but this is Node.js ${version}`), code !== 0);
     }
   });
 }

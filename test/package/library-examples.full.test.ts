@@ -37,7 +37,7 @@ test('every example compiles, and prints what its comments say', (t) => {
     '--module',
     'nodenext',
     '--target',
-    'es2023',
+    'es2025',
     '--types',
     'node',
     '--typeRoots',

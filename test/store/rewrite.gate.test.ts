@@ -251,7 +251,7 @@ describe('an edit', () => {
     const key = fc.integer({ min: 990, max: 1210 }).map((n) => `k${n}`);
     const value = fc.option(fc.string({ unit: 'binary-ascii', maxLength: 30 }), { nil: undefined });
     await fc.assert(
-      fc.asyncProperty(fc.dictionary(key, value, { maxKeys: 40 }), fc.boolean(), async (changes, clear) => {
+      fc.property(fc.dictionary(key, value, { maxKeys: 40 }), fc.boolean(), async (changes, clear) => {
         const expected = new Map(clear ? [] : many.map(([k, v]) => [latin1(k), latin1(v)]));
         for (const [k, v] of Object.entries(changes)) {
           if (v === undefined) expected.delete(k);

@@ -29,7 +29,7 @@ function hideMachine(t: TestContext): void {
     Object.assign(fs, { [name]: hiding });
   }
   const group = groupOf('self');
-  const list = (path: string, options: never): unknown =>
+  const list = (path: string, options?: BufferEncoding): unknown =>
     path === '/proc'
       ? readdirSync(path).filter((name) => /^\d/.test(name) && groupOf(name) === group)
       : readdirSync(path, options);

@@ -3,7 +3,7 @@ import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import { Readable } from 'node:stream';
-import { deflateSync, gzipSync } from 'node:zlib';
+import { deflateSync, gzipSync, zstdCompressSync } from 'node:zlib';
 import { startEncryption } from '../../src/format/archive/age.ts';
 import { plainContext } from '../../src/context.ts';
 import { listInputs, type ListOptions } from '../../src/input/backup-list.ts';
@@ -23,18 +23,6 @@ export const RECIPIENT = /age1\w+/.exec(KEY_FILE)![0];
 
 export async function encrypted(bytes: Uint8Array): Promise<Buffer> {
   return await buffer((await startEncryption([RECIPIENT])).encrypt(Readable.from([bytes])));
-}
-
-/** Returns a zstd frame of uncompressed blocks. Node 20 has no encoder. */
-function zstdOf(bytes: Uint8Array): Buffer {
-  const parts: Uint8Array[] = [Buffer.from('28b52ffd0058', 'hex')];
-  for (let at = 0; at < bytes.length; at += 1 << 16) {
-    const block = bytes.subarray(at, at + (1 << 16));
-    const header = Buffer.alloc(3);
-    header.writeUIntLE(block.length * 8 + Number(at + block.length === bytes.length), 0, 3);
-    parts.push(header, block);
-  }
-  return Buffer.concat(parts);
 }
 
 /** Revision N is dated N seconds after this time. */
@@ -81,7 +69,7 @@ export const LAYOUTS: Record<string, (backup: Uint8Array, day: number) => Files 
   }),
   gardener: (backup, day) => ({ [`v2/${gardenerName('Full', 0, day, '.zlib')}`]: deflateSync(backup) }),
   Talos: async (backup, day) => ({
-    [`c-2026-03-0${day}T09:00:00Z.snap.zst.age`]: await encrypted(zstdOf(backup)),
+    [`c-2026-03-0${day}T09:00:00Z.snap.zst.age`]: await encrypted(zstdCompressSync(backup)),
   }),
 };
 

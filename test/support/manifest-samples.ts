@@ -15,7 +15,7 @@ const CHARACTERS = Array.from(
 const place = (text: string): JsonObject => ({ [text]: text, list: [text, { [text]: [text] }], z: text });
 
 /** Returns recorded objects, fixed hard cases, and `count` objects with random strings. */
-export function manifestSamples(count: number): JsonObject[] {
+export async function manifestSamples(count: number): Promise<JsonObject[]> {
   const recorded = gunzipSync(readFixture('kubernetes/k8s-yaml.jsonl.gz')).toString().trim().split('\n');
   const words = WORDS.split(' ');
   const unit = fc.oneof(
@@ -30,6 +30,6 @@ export function manifestSamples(count: number): JsonObject[] {
     ...kubernetesVectors().map(({ object }) => object),
     { numbers: [2n ** 63n - 1n, -(2n ** 63n), 2n ** 64n - 1n, 1e21, 1e-7, 0.5] },
     parseJson('{"__proto__":{"a":1},"toJSON":1,"constructor":2,"<<":{"b":1}}') as JsonObject,
-    ...[...texts, ...fc.sample(fc.string({ unit, maxLength: 6 }), count)].map(place),
+    ...[...texts, ...(await fc.sample(fc.string({ unit, maxLength: 6 }), { numRuns: count }))].map(place),
   ];
 }

@@ -296,7 +296,8 @@ export async function assertDurable(folder: Folder, line: string): Promise<void>
   const findUnsynced = (path: string): string[] =>
     listTree(path).filter((file) => unsynced.has(fs.statSync(file).ino));
   const syncing =
-    (name: 'fsync' | 'fsyncSync' | 'fdatasync' | 'fdatasyncSync') => (fd: number, done: never) => {
+    (name: 'fsync' | 'fsyncSync' | 'fdatasync' | 'fdatasyncSync') =>
+    (fd: number, done: fs.NoParamCallback) => {
       unsynced.delete(fs.fstatSync(fd).ino);
       real[name](fd, done);
     };

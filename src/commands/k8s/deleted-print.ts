@@ -1,5 +1,4 @@
 /** Formats the report of `k8s deleted`: the deletions by time, namespace and kind, and the commands that undo them. */
-import { groupBy } from '../../base/groups.ts';
 import { joinWithAnd, plural } from '../../base/text/humanize.ts';
 import { formatTime } from '../../base/text/time.ts';
 import { flagText } from '../../ui/flags.ts';
@@ -95,7 +94,7 @@ function summarize(report: K8sDeletedResult): string {
 }
 
 function listRows({ wholeNamespace, objects }: Incident, isVerbose: boolean): ReportEntry[] {
-  const groups = groupBy(objects, (object) =>
+  const groups = Map.groupBy(objects, (object) =>
     isVerbose ? object : `${object.resource} ${object.namespace}`,
   );
   return [...groups.values()].map(([first, ...more]) => {

@@ -1,5 +1,4 @@
 /** The result of `verify`, and its construction from the reports of the checks. */
-import { groupBy } from '../../base/groups.ts';
 import { type InputVerdict, INPUT_VERDICTS } from '../../check/outcome.ts';
 import { type OriginJson, originJson } from '../../store/schema/origin.ts';
 import { adviceSteps } from '../../check/advice.ts';
@@ -266,7 +265,7 @@ export function toVerifiedInput(report: VerifyReport, backup: CheckedBackup): Ve
 /** Returns each warning of the inputs once, with the first input that has it. */
 export function summarizeWarnings(inputs: readonly VerifiedInput[]): string[] {
   const all = inputs.flatMap(({ path, warnings }) => [...new Set(warnings)].map((text) => ({ path, text })));
-  return [...groupBy(all, ({ text }) => text)].map(([warning, [first, ...others]]) => {
+  return [...Map.groupBy(all, ({ text }) => text)].map(([warning, [first, ...others]]) => {
     return `${first!.path}${others.length > 0 ? ` and ${others.length} more` : ''}: ${warning}`;
   });
 }

@@ -167,9 +167,7 @@ function openJsonPrinter(isList: boolean): ItemPrinter<DumpedRecord> {
   return {
     add(dumped) {
       if (isList) writeBuffered(count++ === 0 ? '[' : ',');
-      writeJsonRecord(dumped, (part) =>
-        writeBuffered(typeof part === 'string' ? escapeControls(part) : part),
-      );
+      writeJsonRecord(dumped, (part) => writeBuffered(escapeControls(part)));
       return writeBuffered('\n');
     },
     end() {

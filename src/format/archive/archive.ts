@@ -6,7 +6,6 @@ import {
   type FindingSink,
   RefusedError,
   type ToolError,
-  type UnsupportedError,
   type Where,
 } from '../../errors.ts';
 import { kindOfPath } from '../datadir.ts';
@@ -72,8 +71,6 @@ export class Archive {
   readonly sizeBytes: () => number;
   /** Offset of the most recent chunk in the compressed input. Undefined if the input is not compressed. */
   packedOffset: number | undefined;
-  /** Holds an error while a decoder may be yielding wrong bytes. The entries and wrappers of an archive share it. */
-  readonly doubt: { error?: UnsupportedError | undefined };
   readonly #names = new EntryNames();
   readonly #isWanted: ((name: string) => boolean) | undefined;
   readonly #isData: ((name: string) => boolean) | undefined;
@@ -84,7 +81,6 @@ export class Archive {
     file: string;
     path?: string | undefined;
     entryName?: string | undefined;
-    doubt?: Archive['doubt'];
     report: FindingSink;
     sizeBytes: () => number;
     limits?: Partial<ArchiveLimits> | undefined;
@@ -97,7 +93,6 @@ export class Archive {
     this.file = options.file;
     this.path = options.path;
     this.entryName = options.entryName;
-    this.doubt = options.doubt ?? {};
     this.report = options.report;
     this.identities = options.identities ?? [];
     this.onDirectory = options.onDirectory;
@@ -119,8 +114,8 @@ export class Archive {
 
   /** Returns the state for a compressed entry of this archive, or for a wrapper in another one. */
   inside(name: string): Archive {
-    const { report, sizeBytes, identities, doubt } = this;
-    return new Archive({ file: `${this.file}, ${name}`, report, sizeBytes, identities, doubt });
+    const { report, sizeBytes, identities } = this;
+    return new Archive({ file: `${this.file}, ${name}`, report, sizeBytes, identities });
   }
 
   /** Counts uncompressed bytes. Throws `bundle.bomb` if the size or ratio limit is exceeded. */
@@ -173,13 +168,12 @@ export class Archive {
     }
   }
 
-  /** Returns a `CorruptError` located in this archive, or the error of {@link doubt}, because damage needs proof. */
+  /** Returns a `CorruptError` located in this archive. */
   corrupt(
     code: ErrorCode,
     what: string,
     over: { where?: Where; hint?: string; cause?: unknown } = {},
   ): ToolError {
-    if (this.doubt.error) return this.doubt.error;
     return new CorruptError(code, `${this.file}: ${what}`, {
       ...over,
       where: { file: this.file, ...over.where },

@@ -1,13 +1,13 @@
 /**
- * Decompresses zstd (RFC 8878) with fzstd. This module reads the frames itself and passes on one block at a time,
- * because fzstd ignores the checksum and limits neither its window nor the output of one call.
+ * Decompresses zstd (RFC 8878) with `node:zlib`. This module reads the frames itself and passes on one block at a time,
+ * so that all content before a damaged block or a wrong checksum is kept.
  */
-import { Decompress } from 'fzstd';
-import xxhash from 'xxhash-wasm';
+import { createZstdDecompress } from 'node:zlib';
 import { argument, sh } from '../../base/text/shell.ts';
 import type { UnsupportedError } from '../../errors.ts';
 import type { Archive } from './archive.ts';
 import type { ChunkReader } from './chunk-reader.ts';
+import { Decoder } from './decoder.ts';
 import { unreadableWrapper } from './foreign-compression.ts';
 import { passCompressedTail, takeExactly } from './tail.ts';
 
@@ -17,16 +17,11 @@ const SKIPPABLE = 0x184d2a5;
 const WORD_SIZE = 4;
 const BLOCK_HEADER_SIZE = 3;
 const BLOCK_SIZE_MAX = 128 << 10;
+/** Size of an output buffer. One that a block fills exactly would cost a second call on the thread pool. */
+const OUTPUT_SIZE = 8 * BLOCK_SIZE_MAX;
 const RLE_BLOCK = 1;
 /** The limit of the zstd program without `--long`. */
 const WINDOW_SIZE_MAX = 128 << 20;
-/**
- * The longest reference that is left to fzstd. It reads only 25 bits of an offset after the leading one, so it misreads
- * offsets from 96 MiB on. A reference is no longer than the window, or than the content so far. Beyond this length, only
- * the checksum of the frame shows that the content was read correctly.
- */
-const REACH_MAX = 95 << 20;
-const FAR_REACH = `a window and a content above ${REACH_MAX >> 20} MiB`;
 
 /** Yields the content of all frames and reports trailing data. Throws `bundle.zstd` or `bundle.truncated`. */
 export async function* decompressZstd(input: ChunkReader, archive: Archive): AsyncGenerator<Uint8Array> {
@@ -56,28 +51,18 @@ async function* frameContent(
 ): AsyncGenerator<Uint8Array> {
   const damage = (what: string, cause?: unknown): Error =>
     archive.corrupt('bundle.zstd', what, { where: { offset: input.position }, cause });
-  const hash = (await xxhash()).create64();
-  const blocks: Uint8Array[] = [];
-  let contentBytes = 0;
-  const decoder = new Decompress((block) => {
-    hash.update(block);
-    blocks.push(block);
-    contentBytes += block.length;
-  });
-  const decode = (bytes: Uint8Array, isLast = false): Uint8Array[] => {
-    try {
-      decoder.push(bytes, isLast);
-    } catch (error) {
-      throw damage('the compressed data is damaged', error);
-    }
-    return blocks.splice(0);
+  const toError = (failure: NodeJS.ErrnoException): Error => {
+    if (failure.code === 'ZSTD_error_memory_allocation') return failure;
+    const isChecksum = failure.code === 'ZSTD_error_checksum_wrong';
+    return damage(
+      isChecksum ? 'the content does not match its XXH64 checksum' : 'the compressed data is damaged',
+      failure,
+    );
   };
 
-  const { header, hasChecksum, windowSize, statedBytes } = await readFrameHeader(input, archive);
-  const isFar = (sizeBytes: number): boolean => Math.min(windowSize, sizeBytes) > REACH_MAX;
-  if (!hasChecksum && isFar(statedBytes)) throw unsupported(archive, FAR_REACH);
-  const outerDoubt = archive.doubt.error;
-  decode(Buffer.concat([magic, header]));
+  const { header, hasChecksum } = await readFrameHeader(input, archive);
+  using decoder = new Decoder(createZstdDecompress({ chunkSize: OUTPUT_SIZE }));
+  yield* decoder.decode(Buffer.concat([magic, header]), toError);
   for (let isLast = false; !isLast;) {
     const blockHeader = await takeExactly(input, archive, BLOCK_HEADER_SIZE);
     const word = blockHeader.readUIntLE(0, BLOCK_HEADER_SIZE);
@@ -85,23 +70,16 @@ async function* frameContent(
     if (size > BLOCK_SIZE_MAX) throw damage(`a block has ${size} bytes, but zstd allows ${BLOCK_SIZE_MAX}`);
     const content = await takeExactly(input, archive, ((word >>> 1) & 3) === RLE_BLOCK ? 1 : size);
     isLast = (word & 1) === 1;
-    yield* decode(Buffer.concat([blockHeader, content]));
-    if (!isFar(contentBytes)) continue;
-    if (!hasChecksum) throw unsupported(archive, FAR_REACH);
-    archive.doubt.error ??= unsupported(archive, FAR_REACH);
+    yield* decoder.decode(Buffer.concat([blockHeader, content]), toError);
   }
-  const checksum = await takeExactly(input, archive, hasChecksum ? WORD_SIZE : 0);
-  yield* decode(checksum, true);
-  if (hasChecksum && BigInt(checksum.readUInt32LE()) !== BigInt.asUintN(32, hash.digest()))
-    throw damage('the content does not match its XXH64 checksum');
-  if (isFar(contentBytes)) archive.doubt.error = outerDoubt;
+  if (hasChecksum) yield* decoder.decode(await takeExactly(input, archive, WORD_SIZE), toError);
 }
 
 /** Reads the header after the magic number. Throws `bundle.compression` for a dictionary or a large window. */
 async function readFrameHeader(
   input: ChunkReader,
   archive: Archive,
-): Promise<{ header: Buffer; hasChecksum: boolean; windowSize: number; statedBytes: number }> {
+): Promise<{ header: Buffer; hasChecksum: boolean }> {
   const [descriptor = 0] = await input.peek(1);
   const isOneSegment = (descriptor & 0x20) !== 0;
   const dictionarySize = [0, 1, 2, 4][descriptor & 3]!;
@@ -114,7 +92,7 @@ async function readFrameHeader(
   const windowSize = isOneSegment ? statedBytes : 2 ** (10 + (header[1]! >>> 3)) * (1 + (header[1]! & 7) / 8);
   if (dictionarySize > 0) throw unsupported(archive, 'a dictionary', sh`-D DICTIONARY`);
   if (windowSize > WINDOW_SIZE_MAX) throw unsupported(archive, `a window above ${WINDOW_SIZE_MAX >> 20} MiB`);
-  return { header, hasChecksum: (descriptor & 4) !== 0, windowSize, statedBytes };
+  return { header, hasChecksum: (descriptor & 4) !== 0 };
 }
 
 /** Returns the error for a frame that only the zstd program reads, with `flags`. */

@@ -59,7 +59,7 @@ export async function makeSelfSigned({
   const key = createPrivateKey({ key: pkcs8, format: 'der', type: 'pkcs8' });
   return {
     cert: `${certificate.toString('pem')}\n`,
-    key: key.export({ type: 'sec1', format: 'pem' }).toString(),
+    key: key.export({ type: 'sec1', format: 'pem' }),
   };
 }
 

@@ -144,10 +144,10 @@ function createGrpcServer({ messageSizeMax, streamsMax, keepAlive }: Limits): Se
 function guardStreams(grpc: Server): void {
   for (const http2 of (grpc['http2Servers'] as Map<Http2Server, unknown>).keys()) {
     const [handle] = http2.listeners('stream');
-    http2.removeAllListeners('stream').on('stream', (stream, headers) => {
+    http2.removeAllListeners('stream').on('stream', (stream, headers, ...rest) => {
       if (overflowsTimer(String(headers['grpc-timeout']))) delete headers['grpc-timeout'];
       try {
-        handle!(stream, headers);
+        handle!(stream, headers, ...rest);
       } catch {
         stream.destroy();
       }

@@ -54,12 +54,12 @@ test('reads a range of a buffer that is itself a view', () => {
   assert.throws(() => cursor.u8(), { code: 'bytes.truncated' });
 });
 
-test('round-trips any varint', () => {
+test('round-trips any varint', async () => {
   const any = fc.oneof(
     fc.bigInt({ min: 0n, max: 2n ** 64n - 1n }),
     fc.integer({ min: 0, max: 63 }).map((bit) => 1n << BigInt(bit)),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(any, (value) => {
       const bytes = new Writer().varint(value).finish();
       const cursor = new Cursor(bytes);

@@ -5,7 +5,7 @@ import * as fc from '../../support/fast-check.ts';
 
 const SAMPLE = layout('sample', 22, { a: u16(0), b: u32(2), count: u64(6), id: id64(14) });
 
-test('round-trips a value at any offset of a buffer', () => {
+test('round-trips a value at any offset of a buffer', async () => {
   const value = fc.record(
     {
       a: fc.nat(0xffff),
@@ -15,7 +15,7 @@ test('round-trips a value at any offset of a buffer', () => {
     },
     { noNullPrototype: true },
   );
-  fc.assert(
+  await fc.assert(
     fc.property(value, fc.nat(9), (sample, at) => {
       const bytes = new Uint8Array(40).fill(0xee).subarray(3);
       SAMPLE.encode(sample, bytes, at);

@@ -12,9 +12,9 @@ import * as fc from '../../support/fast-check.ts';
 
 const short = fc.uint8Array({ maxLength: 4, max: 3 });
 
-test('compares byte ranges in byte order', () => {
+test('compares byte ranges in byte order', async () => {
   const sign = Math.sign;
-  fc.assert(
+  await fc.assert(
     fc.property(short, short, fc.nat(3), (a, b, skip) => {
       const padded = Uint8Array.from([...Array<number>(skip).fill(9), ...b, 9]);
       assert.equal(
@@ -28,13 +28,13 @@ test('compares byte ranges in byte order', () => {
   assert.ok(compareBytes(Uint8Array.of(1), Uint8Array.of(1, 0)) < 0);
 });
 
-test('prefixEnd sorts after all keys with the prefix and not after later keys', () => {
+test('prefixEnd sorts after all keys with the prefix and not after later keys', async () => {
   assert.deepEqual([...prefixEnd(Uint8Array.of(1, 2))], [1, 3]);
   assert.deepEqual([...prefixEnd(Uint8Array.of(1, 0xff, 0xff))], [2]);
   assert.deepEqual([...prefixEnd(Uint8Array.of(0xff, 0xff))], []);
   assert.deepEqual([...prefixEnd(Uint8Array.of())], []);
   const any = fc.uint8Array({ maxLength: 4, min: 0xfd });
-  fc.assert(
+  await fc.assert(
     fc.property(any, any, (prefix, key) => {
       const end = prefixEnd(prefix);
       const isInside = compareBytes(key, prefix) >= 0 && (end.length === 0 || compareBytes(key, end) < 0);
@@ -68,8 +68,8 @@ test('latin1 preserves every byte of any buffer or range', () => {
   assert.equal(latin1(new Uint8Array()), '');
 });
 
-test('compares two ranges of one buffer word by word, in byte order', () => {
-  fc.assert(
+test('compares two ranges of one buffer word by word, in byte order', async () => {
+  await fc.assert(
     fc.property(
       fc.uint8Array({ maxLength: 11 }),
       fc.uint8Array({ maxLength: 6 }),

@@ -25,8 +25,8 @@ const step: fc.Arbitrary<Step> = fc.oneof(
   fc.record({ type: fc.constant('bytes' as const), value: fc.uint8Array({ maxLength: 700 }) }),
 );
 
-test('keeps the written bytes when the buffer grows', () => {
-  fc.assert(
+test('keeps the written bytes when the buffer grows', async () => {
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 60 }), fc.constantFrom(0, 1, 4, 256), (steps, capacity) => {
       const writer = new Writer(capacity);
       for (const one of steps) apply(writer, one);

@@ -16,19 +16,19 @@ test('matches known values', () => {
   assert.equal(crc32c(Uint8Array.from({ length: 32 }, (_, i) => i)), 0x46dd794e);
 });
 
-test('matches the portable implementation on long inputs', () => {
+test('matches the portable implementation on long inputs', async () => {
   // The first megabyte loads the addon.
   const first = new Uint8Array(1 << 20).fill(7);
   assert.equal(crc32c(first), portable.buf(first) >>> 0);
-  fc.assert(
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 4000, size: 'max' }), fc.nat(0xffffffff), (bytes, seed) => {
       assert.equal(crc32c(bytes, seed), portable.buf(bytes, seed) >>> 0);
     }),
   );
 });
 
-test('returns the same CRC for any split, and hashes a range like a slice', () => {
-  fc.assert(
+test('returns the same CRC for any split, and hashes a range like a slice', async () => {
+  await fc.assert(
     fc.property(fc.uint8Array({ minLength: 1, maxLength: 3000, size: 'max' }), fc.nat(), (bytes, cut) => {
       const at = cut % bytes.length;
       const whole = crc32c(bytes);
@@ -39,10 +39,10 @@ test('returns the same CRC for any split, and hashes a range like a slice', () =
   );
 });
 
-test('joins the CRCs of two inputs, including lengths above 16 bits', () => {
+test('joins the CRCs of two inputs, including lengths above 16 bits', async () => {
   const join = (first: Uint8Array, second: Uint8Array): number =>
     joinCrc32c(crc32c(first), crc32c(second), second.length);
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.uint8Array({ maxLength: 700, size: 'max' }),
       fc.uint8Array({ maxLength: 700, size: 'max' }),

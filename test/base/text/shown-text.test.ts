@@ -6,12 +6,12 @@ import * as fc from '../../support/fast-check.ts';
 
 const bytes = (text: string): Uint8Array => Buffer.from(text, 'latin1');
 
-test('returns the same text for any chunking', () => {
+test('returns the same text for any chunking', async () => {
   const part = fc.oneof(
     fc.uint8Array({ maxLength: 5 }),
     fc.string({ unit: 'grapheme' }).map((text) => new Uint8Array(Buffer.from(text))),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(part), (parts) => {
       const quoter = new GoQuoter();
       const buffer = new Uint8Array(100);

@@ -148,7 +148,7 @@ function listPromised(backups: readonly Stored[], rules: RetentionRules): Stored
   return [...backups.slice(-rules.keep!), ...ofPeriods];
 }
 
-test('years of two jobs with one cluster id lose no promised backup, and stay bounded', () => {
+test('years of two jobs with one cluster id lose no promised backup, and stay bounded', async () => {
   const property = fc.property(RULES, HISTORY, (rules, history) => {
     let folder: Stored[] = [];
     const revisions = { busy: 1, quiet: 1 };
@@ -190,5 +190,5 @@ test('years of two jobs with one cluster id lose no promised backup, and stay bo
       for (const mark of ['good', 'incomplete', 'damaged'])
         assert.ok(series.filter((backup) => backup.mark === mark).length <= keptMax + 1 + extraCount);
   });
-  fc.assert(property, { numRuns: 12 });
+  await fc.assert(property, { numRuns: 12 });
 });

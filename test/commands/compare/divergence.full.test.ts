@@ -46,7 +46,7 @@ const twins = fc
 describe('members that were compacted to different revisions', () => {
   test('agree at every common revision', async () => {
     await fc.assert(
-      fc.asyncProperty(twins, async ({ ours, theirs, compactRevision, revision: last }) => {
+      fc.property(twins, async ({ ours, theirs, compactRevision, revision: last }) => {
         const [a, b] = [fileOf(ours), fileOf(theirs)];
         for (let revision = Math.max(1, compactRevision); revision <= last; revision++) {
           const options = { revision, compactRevision, pacer };
@@ -61,7 +61,7 @@ describe('members that were compacted to different revisions', () => {
   test('diverge at a changed or missing record', async () => {
     const cases = fc.record({ twin: twins, at: fc.nat(), isMissing: fc.boolean() });
     await fc.assert(
-      fc.asyncProperty(cases, async ({ twin, at, isMissing }) => {
+      fc.property(cases, async ({ twin, at, isMissing }) => {
         const { ours, theirs, compactRevision, revision } = twin;
         const held = theirs.records.filter(({ main }) => main > compactRevision);
         fc.pre(held.length > 0);

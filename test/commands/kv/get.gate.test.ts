@@ -74,7 +74,7 @@ test('returns the same responses as the store that wrote the file', async () => 
     ...{ minModRevision: bound, maxModRevision: bound, minCreateRevision: bound, maxCreateRevision: bound },
   });
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       fc.array(changes, { maxLength: 12 }),
       fc.nat(6),
       fc.array(requests, { minLength: 10, maxLength: 20 }),

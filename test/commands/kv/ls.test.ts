@@ -44,27 +44,23 @@ test('splits keys at slashes, except at a leading slash', async () => {
 test('counts each key once per level and lists it after its directories', async () => {
   const key = fc.string({ unit: fc.constantFrom('a', 'b', '/'), minLength: 1, maxLength: 8 });
   await fc.assert(
-    fc.asyncProperty(
-      fc.uniqueArray(key, { maxLength: 20 }),
-      fc.integer({ min: 1, max: 5 }),
-      async (keys, max) => {
-        const nodes = await listed(fileWith(keys), '', max);
-        const topLevel = nodes.filter(({ level }) => level === 1);
-        assert.equal(
-          topLevel.reduce((sum, { keyCount }) => sum + keyCount, 0),
-          keys.length,
-        );
-        const open: string[] = [];
-        for (const { name, level, directory, keyCount } of nodes) {
-          open.length = level - 1;
-          for (const parent of open) assert.ok(name.startsWith(parent), name);
-          if (directory) {
-            assert.equal(keyCount, keys.filter((other) => other.startsWith(name)).length, name);
-            open.push(name);
-          } else assert.ok(keys.includes(name));
-        }
-      },
-    ),
+    fc.property(fc.uniqueArray(key, { maxLength: 20 }), fc.integer({ min: 1, max: 5 }), async (keys, max) => {
+      const nodes = await listed(fileWith(keys), '', max);
+      const topLevel = nodes.filter(({ level }) => level === 1);
+      assert.equal(
+        topLevel.reduce((sum, { keyCount }) => sum + keyCount, 0),
+        keys.length,
+      );
+      const open: string[] = [];
+      for (const { name, level, directory, keyCount } of nodes) {
+        open.length = level - 1;
+        for (const parent of open) assert.ok(name.startsWith(parent), name);
+        if (directory) {
+          assert.equal(keyCount, keys.filter((other) => other.startsWith(name)).length, name);
+          open.push(name);
+        } else assert.ok(keys.includes(name));
+      }
+    }),
     { numRuns: 50 },
   );
 });

@@ -8,8 +8,8 @@ function survivors(indexes: readonly number[]): boolean[] {
   return indexes.map((index, i) => indexes.slice(i + 1).every((later) => later > index));
 }
 
-test('matches the reference implementation', () => {
-  fc.assert(
+test('matches the reference implementation', async () => {
+  await fc.assert(
     fc.property(fc.array(fc.integer({ min: 1, max: 30 })), fc.nat(15), fc.nat(40), (steps, after, before) => {
       const inForce = new EntriesInForce();
       for (const index of steps) inForce.add(index);

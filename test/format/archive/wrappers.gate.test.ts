@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
 import { test } from 'node:test';
-import { deflateSync, gzipSync } from 'node:zlib';
+import { constants, deflateSync, gzipSync, zstdCompressSync } from 'node:zlib';
 import { CorruptError } from '../../../src/errors.ts';
 import { decryptAge, startEncryption } from '../../../src/format/archive/age.ts';
 import { ChunkReader } from '../../../src/format/archive/chunk-reader.ts';
@@ -102,27 +102,20 @@ test('leaves zstd with a huge window unchecked', async () => {
   assert.equal((await read(Buffer.from(ZSTD).fill(0xa8, 5, 6))).error?.code, 'bundle.compression');
 });
 
-test('leaves zstd unchecked if a reference can be too long for the decoder', async () => {
-  // The frame has a window of 128 MiB, as after `zstd --long`, has no checksum, and states a content of 112 MiB.
-  const { error } = await read(Buffer.from('28b52ffd808800000007', 'hex'));
-  assert.equal(error?.code, 'bundle.compression');
-  assert.match(error.hint!, /zstd -dc --long=31/);
+test('reads a reference of zstd that goes back 100 MiB, also without a checksum', async () => {
+  const content = Buffer.concat([BACKUP, Buffer.alloc(100 << 20), BACKUP]);
+  const params = { [constants.ZSTD_c_windowLog]: 27, [constants.ZSTD_c_enableLongDistanceMatching]: 1 };
+  const file = zstdCompressSync(content, { params });
+  const { parts, error } = await read(file);
+  assert.equal(error, undefined);
+  assert.ok(parts['stdin']!.equals(content));
 });
 
-test('stops at that length in a zstd frame that states no size', async () => {
-  // The window has 96 MiB, and each block repeats one byte 128 Ki times.
-  const frame = (blockCount: number): Buffer =>
-    Buffer.from(`28b52ffd0084${'02001000'.repeat(blockCount)}010000`, 'hex');
-  assert.equal((await read(frame(2))).parts['stdin']?.length, 256 << 10);
-  assert.equal((await read(frame(761))).error?.code, 'bundle.compression');
-});
-
-test('lets the checksum decide whether a zstd frame beyond that length was read correctly', async () => {
-  const frame = (checksum: string): Buffer =>
-    Buffer.from(`28b52ffd0484${'02001000'.repeat(761)}010000${checksum}`, 'hex');
-  const { parts, error } = await read(frame('dd9df673'));
-  assert.deepEqual([parts['stdin']?.length, error], [761 << 17, undefined]);
-  assert.equal((await read(frame('00000000'))).error?.code, 'bundle.compression');
+test('yields all content of zstd before a wrong checksum', async () => {
+  const { parts, error } = await read(Buffer.from(ZSTD).fill(0, ZSTD.length - 4));
+  assert.equal(error?.code, 'bundle.zstd');
+  assert.match(error.message, /does not match its XXH64/);
+  assert.deepEqual(parts['stdin'], BACKUP);
 });
 
 test('names the program for a format that it cannot read', async () => {

@@ -17,10 +17,10 @@ function fed(bytes: Uint8Array, sizes: readonly number[]): IncomingBackup {
   return backup;
 }
 
-test('finds the digest for any split into chunks', () => {
+test('finds the digest for any split into chunks', async () => {
   const whole = Buffer.concat([DATABASE, DIGEST]);
   const sizes = fc.array(fc.integer({ min: 1, max: 200 }), { minLength: 1, maxLength: 10 });
-  fc.assert(
+  await fc.assert(
     fc.property(sizes, (sizes) => {
       const backup = fed(whole, sizes);
       assert.equal(backup.size, whole.length);

@@ -47,13 +47,13 @@ function pageOf(bytes: Uint8Array): Page {
   return page;
 }
 
-test('annotates arbitrary bytes', () => {
+test('annotates arbitrary bytes', async () => {
   const header = fc.record({
     flags: fc.constantFrom(1, 2, 4, 16, 7),
     count: fc.constantFrom(0, 1, 3, 0xfffe, 0xffff),
     rest: fc.uint8Array({ minLength: 1008, maxLength: 1008 }),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(header, ({ flags, count, rest }) => {
       const bytes = new Uint8Array(1024);
       bytes.set(rest, 16);

@@ -174,7 +174,7 @@ test('writes zero or many buckets', () => {
   assertRoundTrip(many, 1024);
 });
 
-test('round-trips arbitrary pairs', () => {
+test('round-trips arbitrary pairs', async () => {
   const text = (sizes: { minLength: number; maxLength: number }): fc.Arbitrary<string> =>
     fc.uint8Array({ ...sizes, size: 'max' }).map(latin1);
   const pair = fc.tuple(text({ minLength: 1, maxLength: 60 }), text({ minLength: 0, maxLength: 400 }));
@@ -186,7 +186,7 @@ test('round-trips arbitrary pairs', () => {
   const content = fc
     .uniqueArray(bucket, { selector: ({ name }) => name, maxLength: 6 })
     .map((buckets) => buckets.sort((a, b) => (a.name < b.name ? -1 : 1)));
-  fc.assert(
+  await fc.assert(
     fc.property(
       content,
       fc.constantFrom(...PAGE_SIZES),

@@ -12,8 +12,8 @@ const named = fc.uniqueArray(fc.record({ name: fc.constantFrom('a', 'b', 'c', 'd
 const members = fc.dictionary(fc.constantFrom('x', 'a/b', '~'), fc.oneof(scalar, named, fc.array(scalar)));
 const object = fc.record({ env: named, spec: members });
 
-test('another implementation reaches the target with the patch', () => {
-  fc.assert(
+test('another implementation reaches the target with the patch', async () => {
+  await fc.assert(
     fc.property(object, object, (current, target) => {
       // Only the API server tests an absent member with null.
       const patch = createTestedPatch(current, target).filter(({ value }) => value !== null);

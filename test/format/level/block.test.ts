@@ -29,9 +29,9 @@ test('reads rows from the start and from any key', () => {
   }
 });
 
-test('a corrupt block with a valid checksum terminates or is reported as malformed', () => {
+test('a corrupt block with a valid checksum terminates or is reported as malformed', async () => {
   const block = blockOf(ROWS);
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.array(fc.tuple(fc.nat(block.length - 1), fc.nat(255)), { minLength: 1, maxLength: 4 }),
       (edits) => {

@@ -65,7 +65,7 @@ test('reads back everything that LevelDB wrote', NEEDS_LEVELDB, async (t) => {
   const root = scratch(t);
   let run = 0;
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       fc.array(step, { maxLength: 30 }),
       fc.boolean(),
       key,

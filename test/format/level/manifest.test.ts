@@ -30,7 +30,7 @@ test('edits add, move and remove tables', () => {
   assert.equal(read([...edits, Buffer.of(6, 1, 5)]).version.tables.size, 0);
 });
 
-test('reports a malformed edit with a valid checksum', () => {
+test('reports a malformed edit with a valid checksum', async () => {
   const good = editsOf({ tables: [TABLE], sequence: 7 });
   for (const nonsense of [
     Buffer.of(8, 1),
@@ -42,7 +42,7 @@ test('reports a malformed edit with a valid checksum', () => {
     const { codes, version } = read([...good, nonsense]);
     assert.deepEqual([codes, version.isWhole], [['level.manifest'], false]);
   }
-  fc.assert(
+  await fc.assert(
     fc.property(fc.uint8Array({ minLength: 1, maxLength: 12 }), (nonsense) => {
       try {
         const { codes, version } = read([...good, nonsense]);

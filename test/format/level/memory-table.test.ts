@@ -33,7 +33,7 @@ test('sorts rows by key with the newest version first', () => {
   assert.deepEqual(read([FIRST, SECOND]), { keys: ['@4', 'a@2', '-b@3', 'b@1'], codes: [], sequence: 4 });
 });
 
-test('ignores all rows of a malformed batch with a valid checksum', () => {
+test('ignores all rows of a malformed batch with a valid checksum', async () => {
   const rest = ['a@2', 'b@1'];
   for (const size of [0, 11, 13, SECOND.length - 1]) {
     assert.deepEqual(read([FIRST, SECOND.subarray(0, size)]), {
@@ -42,7 +42,7 @@ test('ignores all rows of a malformed batch with a valid checksum', () => {
       sequence: 2,
     });
   }
-  fc.assert(
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 30 }), (nonsense) => {
       assert.ok(read([FIRST, nonsense]).codes.length > 0);
     }),

@@ -7,8 +7,8 @@ import * as fc from '../../support/fast-check.ts';
 const bucket = fc.string({ unit: fc.constantFrom('a', 'b', '_', 'ÿ', '\u0001'), minLength: 1, maxLength: 4 });
 const key = fc.uint8Array({ minLength: 1, maxLength: 4 });
 
-test('round-trips a row and detects every flipped bit', () => {
-  fc.assert(
+test('round-trips a row and detects every flipped bit', async () => {
+  await fc.assert(
     fc.property(bucket, key, fc.uint8Array({ maxLength: 20 }), fc.nat(), (name, rowKey, value, at) => {
       const row = encodeRow(name, rowKey, value);
       const found = decodeLevelRow(row);
@@ -22,8 +22,8 @@ test('round-trips a row and detects every flipped bit', () => {
   );
 });
 
-test('sorts rows by bucket and key, and limits a range to one bucket', () => {
-  fc.assert(
+test('sorts rows by bucket and key, and limits a range to one bucket', async () => {
+  await fc.assert(
     fc.property(bucket, key, bucket, key, (a, keyA, b, keyB) => {
       const [rowA, rowB] = [encodeRow(a, keyA, keyA).key, encodeRow(b, keyB, keyB).key];
       const order =

@@ -35,8 +35,8 @@ function encodeCopy(
   else writer.u8(((length - 1) << 2) | 2).u16(offset);
 }
 
-test('decodes every kind of element', () => {
-  fc.assert(
+test('decodes every kind of element', async () => {
+  await fc.assert(
     fc.property(fc.array(element, { maxLength: 40 }), (elements) => {
       const writer = new Writer();
       const expected: number[] = [];
@@ -57,8 +57,8 @@ test('decodes every kind of element', () => {
   );
 });
 
-test('decodes or rejects any input, and does not allocate for a false length', () => {
-  fc.assert(
+test('decodes or rejects any input, and does not allocate for a false length', async () => {
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 60 }), (bytes) => {
       try {
         assert.ok(decode(bytes).length <= bytes.length * 22);

@@ -15,9 +15,9 @@ test('parses unsafe integers as bigints and other numbers as numbers', () => {
   assert.equal(parseJson('-0.5'), -0.5);
 });
 
-test('agrees with JSON.parse on valid input', () => {
-  fc.assert(
-    fc.property(fc.json({ noUnicodeString: false }), (text) => {
+test('agrees with JSON.parse on valid input', async () => {
+  await fc.assert(
+    fc.property(fc.json({ stringUnit: 'binary' }), (text) => {
       assert.deepEqual(plain(parseJson(text)), JSON.parse(JSON.stringify(JSON.parse(text))));
     }),
   );
@@ -61,8 +61,8 @@ test('throws json.malformed for invalid JSON', () => {
   assert.throws(() => parseJson(Uint8Array.of(0x22, 0xff, 0x22)), /UTF-8/);
 });
 
-test('returns a value or throws CorruptError for any bytes, and limits depth', () => {
-  fc.assert(
+test('returns a value or throws CorruptError for any bytes, and limits depth', async () => {
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 40 }), (bytes) => {
       try {
         parseJson(bytes);
@@ -105,12 +105,12 @@ test('describes a fault without the text around it or a control character', () =
   });
 });
 
-test('escapes strings like Go', () => {
+test('escapes strings like Go', async () => {
   assert.equal(
     stringifyJson('a<b>&"\\\u2028\u2029\n\r\t\u0001\u007fé'),
     String.raw`"a\u003cb\u003e\u0026\"\\\u2028\u2029\n\r\t\u0001` + '\u007fé"',
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.string({ unit: 'binary' }), (text) => assert.equal(JSON.parse(stringifyJson(text)), text)),
   );
 });

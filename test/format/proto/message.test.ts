@@ -56,8 +56,8 @@ const hex = (bytes: Uint8Array): string => Buffer.from(bytes).toString('hex');
 const unhex = (text: string): Uint8Array => Uint8Array.from(Buffer.from(text.replaceAll(' ', ''), 'hex'));
 
 for (const one of MESSAGES) {
-  test(`${one.name}: round-trips`, () => {
-    fc.assert(
+  test(`${one.name}: round-trips`, async () => {
+    await fc.assert(
       fc.property(
         arbitraryMessage(one),
         fc.constantFrom('write' as const, 'omit' as const),
@@ -69,8 +69,8 @@ for (const one of MESSAGES) {
     );
   });
 
-  test(`${one.name}: decodes any bytes or throws a ToolError`, () => {
-    fc.assert(
+  test(`${one.name}: decodes any bytes or throws a ToolError`, async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 60 }), (bytes) => {
         try {
           one.decode(bytes, { offset: 7 });

@@ -12,7 +12,7 @@ const { cert, key } = await authority.issue({});
 const other = await authority.issue({});
 
 const encrypt = (type: 'pkcs8' | 'sec1'): string =>
-  String(createPrivateKey(key).export({ type, format: 'pem', cipher: 'aes-128-cbc', passphrase: 'secret' }));
+  createPrivateKey(key).export({ type, format: 'pem', cipher: 'aes-128-cbc', passphrase: 'secret' });
 
 const UNUSABLE: Record<string, [cert: string, key: string, reason: string]> = {
   'the key of another certificate': [cert, other.key, 'does not match'],

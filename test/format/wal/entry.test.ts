@@ -12,10 +12,10 @@ const known = ({ type, term, index, data }: ReturnType<typeof entry.decode>): ob
   data: data && Buffer.from(data).toString('hex'),
 });
 
-test('decodes entries in the form of every etcd version', () => {
+test('decodes entries in the form of every etcd version', async () => {
   const numbers = fc.oneof(fc.nat(300), fc.nat({ max: 2 ** 32 - 1 }));
   const data = fc.option(fc.uint8Array({ maxLength: 300 }), { nil: undefined });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.nat(2), numbers, numbers, data, fc.boolean(), (type, term, index, content, isOld) => {
       const bytes = entry.encode({ type, term, index, data: content }, { zeros: isOld ? 'write' : 'omit' });
       assert.deepEqual(known(quickEntry(bytes)!), known(entry.decode(bytes)));
@@ -23,10 +23,10 @@ test('decodes entries in the form of every etcd version', () => {
   );
 });
 
-test('agrees with the general decoder on any bytes, or returns undefined', () => {
+test('agrees with the general decoder on any bytes, or returns undefined', async () => {
   const bytes = fc.array(fc.constantFrom(0x08, 0x10, 0x18, 0x22, 0, 1, 2, 0x80, 0xff), { maxLength: 14 });
   let count = 0;
-  fc.assert(
+  await fc.assert(
     fc.property(bytes, (values) => {
       const quick = quickEntry(Uint8Array.from(values));
       if (!quick) return;

@@ -3,8 +3,8 @@ import { test } from 'node:test';
 import { decodeFrame, encodeFrame, paddingOf } from '../../../src/format/wal/layout.ts';
 import * as fc from '../../support/fast-check.ts';
 
-test('round-trips a length word', () => {
-  fc.assert(
+test('round-trips a length word', async () => {
+  await fc.assert(
     fc.property(fc.integer({ min: 1, max: 2 ** 40 }), (length) => {
       const { low, high } = encodeFrame(length);
       assert.deepEqual(decodeFrame(low, high), { length, padding: paddingOf(length) });

@@ -310,12 +310,12 @@ test('resumes at the next frame after a damaged length', () => {
   );
 });
 
-test('any damage to a real WAL yields events and findings, or one error', () => {
+test('any damage to a real WAL yields events and findings, or one error', async () => {
   const source = listSegments(join(memberDir('3.6'), 'wal')).segments[0]!.open();
   const real = new Uint8Array(14_000);
   source.readInto(0, real);
   source.close();
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.array(fc.tuple(fc.nat(12_400), fc.uint8Array({ minLength: 1, maxLength: 40 })), {
         minLength: 1,

@@ -97,8 +97,8 @@ function readAll(
   return { records, end: reader.end!, crc: reader.crc };
 }
 
-test('reads records of any size through a window of any size', () => {
-  fc.assert(
+test('reads records of any size through a window of any size', async () => {
+  await fc.assert(
     fc.property(
       fc.array(fc.integer({ min: 0, max: 3000 }), { maxLength: 30 }),
       fc.integer({ min: 8, max: 500 }),
@@ -240,8 +240,8 @@ test('distinguishes a real torn tail from one with a flipped bit', () => {
   );
 });
 
-test('reaches one of the four verdicts for any bytes', () => {
-  fc.assert(
+test('reaches one of the four verdicts for any bytes', async () => {
+  await fc.assert(
     fc.property(
       fc.uint8Array({ maxLength: 300 }),
       fc.array(fc.integer({ min: 0, max: 600 }), { maxLength: 4 }),

@@ -72,9 +72,9 @@ test('handles deep nesting and prototype property names', () => {
   assert.deepEqual(diff({}, { constructor: 1, toString: 2 }).length, 2);
 });
 
-test('finds differences exactly when the trees are unequal', () => {
+test('finds differences exactly when the trees are unequal', async () => {
   const tree = fc.jsonValue({ maxDepth: 4 }) as fc.Arbitrary<JsonValue>;
-  fc.assert(
+  await fc.assert(
     fc.property(tree, tree, (one, other) => {
       assert.deepEqual(diff(one, structuredClone(one)), []);
       const isSame = JSON.stringify(sorted(one)) === JSON.stringify(sorted(other));

@@ -46,7 +46,7 @@ function assertRefused(options: Record<string, string>, text: string, problem: R
 }
 
 function pem(key: KeyObject, type: 'pkcs1' | 'pkcs8' | 'sec1' | 'spki'): string {
-  return key.export({ format: 'pem', type: type as 'pkcs8' }).toString();
+  return key.export({ format: 'pem', type: type as 'pkcs8' });
 }
 
 const withLabel = (text: string, label: string): string =>

@@ -40,7 +40,7 @@ export function keysOf(algorithm: JwtAlgorithm): JwtKeys {
 }
 
 export function pemOf(key: KeyObject): string {
-  return key.export({ format: 'pem', type: key.type === 'private' ? 'pkcs8' : 'spki' }).toString();
+  return key.export({ format: 'pem', type: key.type === 'private' ? 'pkcs8' : 'spki' });
 }
 
 export const base64url = (text: string): string => Buffer.from(text).toString('base64url');

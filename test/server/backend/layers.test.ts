@@ -23,11 +23,11 @@ function rowsOf(backend: BackendView, range = {}): [string, string][] {
   ]);
 }
 
-test('reads random changes as if they were made in place', () => {
+test('reads random changes as if they were made in place', async () => {
   const rows = fc.dictionary(fc.constantFrom(...KEYS), fc.string({ maxLength: 3 }));
   const change = fc.record({ key: fc.constantFrom(...KEYS), value: fc.option(fc.string({ maxLength: 3 })) });
   const bound = fc.option(fc.constantFrom(...KEYS), { nil: undefined });
-  fc.assert(
+  await fc.assert(
     fc.property(rows, fc.array(change), bound, bound, (before, changes, from, to) => {
       const base = filled(before);
       const layers = new Layers(base, new Overlay(NOTHING));

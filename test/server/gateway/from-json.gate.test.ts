@@ -68,7 +68,7 @@ function anyMessage(of: Message<unknown>): fc.Arbitrary<unknown> {
   });
 }
 
-test('round-trips every request type through JSON', () => {
+test('round-trips every request type through JSON', async () => {
   for (const { method, request } of ROUTES.values()) {
     const property = fc.property(anyMessage(request), (value) => {
       const bytes = request.encode(value as never);
@@ -80,11 +80,11 @@ test('round-trips every request type through JSON', () => {
       });
       assert.deepEqual(messageFromJson(request, Buffer.from(camel)), bytes, `${method} ${camel}`);
     });
-    fc.assert(property, { numRuns: 30 });
+    await fc.assert(property, { numRuns: 30 });
   }
 });
 
-test('accepts arbitrary JSON or rejects it with an RpcError', () => {
+test('accepts arbitrary JSON or rejects it with an RpcError', async () => {
   const property = fc.property(
     fc.json({ maxDepth: 4 }),
     fc.constantFrom('compare', 'success', 'key'),
@@ -98,7 +98,7 @@ test('accepts arbitrary JSON or rejects it with an RpcError', () => {
       }
     },
   );
-  fc.assert(property, { numRuns: 500 });
+  await fc.assert(property, { numRuns: 500 });
 });
 
 test('accepts both name spellings, nulls, and enums by name or number', () => {

@@ -30,7 +30,7 @@ const faultOf = (text: string): string => {
   }
 };
 
-test('splits concatenated values regardless of chunk size', () => {
+test('splits concatenated values regardless of chunk size', async () => {
   const space = fc.constantFrom('', ' ', '\n', ' \r\n\t');
   const value = fc.json().map((json) => `{"a":${json}}`);
   const property = fc.property(
@@ -44,7 +44,7 @@ test('splits concatenated values regardless of chunk size', () => {
       );
     },
   );
-  fc.assert(property, { numRuns: 500 });
+  await fc.assert(property, { numRuns: 500 });
 });
 
 test('ignores braces and escaped quotes in strings', () => {

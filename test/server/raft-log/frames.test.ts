@@ -31,9 +31,9 @@ function tableEntry({ type, ...rest }: EntryInput, zeros: Zeros): Uint8Array {
 }
 
 for (const zeros of ['write', 'omit'] as const) {
-  test(`hand-encoded frames match the field tables, zeros: ${zeros}`, () => {
+  test(`hand-encoded frames match the field tables, zeros: ${zeros}`, async () => {
     const records = fc.array(fc.oneof(ENTRY, STATE), { minLength: 1, maxLength: 12 });
-    fc.assert(
+    await fc.assert(
       fc.property(records, fc.integer({ min: 0, max: 2 ** 32 - 1 }), (values, start) => {
         const frames = new FrameBuffer({ zeros, crc: start, capacity: 64 });
         const writer = new Writer();

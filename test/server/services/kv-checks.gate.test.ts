@@ -112,11 +112,11 @@ describe('puts among deletions', () => {
     new Set(puts).size < puts.length ||
     puts.some((one) => ranges.some(([from, to]) => (to === '' ? one === from : one >= from && one < to)));
 
-  test('conflict exactly as a pairwise comparison predicts', () => {
+  test('conflict exactly as a pairwise comparison predicts', async () => {
     const lists = fc.array(fc.tuple(fc.array(range, { maxLength: 4 }), fc.array(key, { maxLength: 3 })), {
       maxLength: 3,
     });
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.array(range, { maxLength: 6 }),
         fc.array(key, { maxLength: 4 }),

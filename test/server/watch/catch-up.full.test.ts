@@ -141,8 +141,8 @@ function withoutCompacted(
   return isOptional ? { ...event, previous: undefined } : event;
 }
 
-test('every watcher receives the events of the reference history, once and in order', () => {
-  fc.assert(
+test('every watcher receives the events of the reference history, once and in order', async () => {
+  await fc.assert(
     fc.property(fc.array(action, { maxLength: 120, size: 'max' }), (actions) => {
       const model = new Model();
       for (const one of actions) model.run(one);
@@ -166,8 +166,8 @@ test('a round that ends early skips watchers that start after its end', () => {
     assert.deepEqual(client.received, wanted(watched.store.history, asked[i]!));
 });
 
-test('a watcher that is neither behind nor stalled is never closed by a compaction', () => {
-  fc.assert(
+test('a watcher that is neither behind nor stalled is never closed by a compaction', async () => {
+  await fc.assert(
     fc.property(fc.array(action, { maxLength: 80, size: 'max' }), (actions) => {
       const model = new Model();
       for (const one of actions) {

@@ -65,8 +65,8 @@ test('finds many ranges while they are added and removed', () => {
   }
 });
 
-test('finds the same watchers as a linear search', () => {
-  fc.assert(
+test('finds the same watchers as a linear search', async () => {
+  await fc.assert(
     fc.property(
       fc.array(range, { maxLength: 200, size: 'max' }),
       fc.array(fc.nat(), { maxLength: 100, size: 'max' }),

@@ -69,11 +69,11 @@ describe('a set of intervals', () => {
   }
 });
 
-test('covers a range only if it has all keys of the range', () => {
+test('covers a range only if it has all keys of the range', async () => {
   const key = fc.string({ unit: fc.constantFrom('a', 'b', 'c'), minLength: 1, maxLength: 2 });
   const keys = ['a', 'b', 'c'].flatMap((first) => [first, ...['a', 'b', 'c'].map((next) => first + next)]);
   const range = fc.tuple(key, fc.option(key, { nil: '' })).filter(([from, to]) => to === '' || from < to);
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(range, { maxLength: 4 }), range, (ranges, [from, to]) => {
       const set = held(...ranges);
       const wanted = asked([from, to]);

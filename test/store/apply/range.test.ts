@@ -129,7 +129,7 @@ function expectedOf(twins: TwinStore, request: RangeRequest): string[] {
   ];
 }
 
-test('matches the reference model for random ranges and histories', () => {
+test('matches the reference model for random ranges and histories', async () => {
   const key = fc.constantFrom('a', 'ab', 'b', 'c\0', 'd', 'e');
   const changes = fc.uniqueArray(
     fc.record({ key, isDelete: fc.boolean(), value: fc.constantFrom('', '1', '2') }),
@@ -147,7 +147,7 @@ test('matches the reference model for random ranges and histories', () => {
     countOnly: fc.constantFrom(false, false, false, true),
     ...{ minModRevision: bound, maxModRevision: bound, minCreateRevision: bound, maxCreateRevision: bound },
   });
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.array(changes, { maxLength: 12 }),
       fc.nat(12),

@@ -203,13 +203,13 @@ test('a transaction reports a missing key before a missing lease; a plain put do
   assert.match(state.ask({ txn: { success: [{ requestPut: bad }] } }) ?? '', /key not found/);
 });
 
-test('random operations get the same responses in a transaction as one by one', () => {
+test('random operations get the same responses in a transaction as one by one', async () => {
   const key = fc.constantFrom('a', 'b', 'c');
   const operation = fc.record({
     kind: fc.constantFrom('put', 'delete', 'range'),
     ...{ key, end: fc.constantFrom('', 'c', '\0'), value: fc.constantFrom('', '1', '2') },
   });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.array(operation, { maxLength: 5 }), { maxLength: 8 }), (transactions) => {
       const state = new StateMachine();
       const naive = new NaiveStore();

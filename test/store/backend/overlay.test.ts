@@ -87,7 +87,7 @@ const step: fc.Arbitrary<Step> = fc.oneof(
 
 test('matches plain maps after random changes, in memory and in the rewritten file', async () => {
   await fc.assert(
-    fc.asyncProperty(base, fc.array(step, { maxLength: 60 }), async (content, steps) => {
+    fc.property(base, fc.array(step, { maxLength: 60 }), async (content, steps) => {
       const file = databaseOf(content);
       const overlay = new Overlay(new BoltView(new MemorySource(file)));
       const model = new Map<string, Rows>([

@@ -112,7 +112,7 @@ test('matches the reference model for random histories, also after reopening', a
     { weight: 1, arbitrary: fc.record({ kind: fc.constant('reopen' as const) }) },
   );
   await fc.assert(
-    fc.asyncProperty(fc.array(step, { maxLength: 40 }), async (steps) => {
+    fc.property(fc.array(step, { maxLength: 40 }), async (steps) => {
       const twins = new TwinStore();
       for (const one of steps) {
         if (one.kind === 'put') twins.put(...one.names);

@@ -27,8 +27,8 @@ const revisionsUpTo = (mainMax: number, subMax: number): fc.Arbitrary<Revision[]
     { maxLength: 60, selector: ({ main, sub }) => `${main}.${sub}` },
   );
 
-test('returns revisions in order, and is reusable once empty', () => {
-  fc.assert(
+test('returns revisions in order, and is reusable once empty', async () => {
+  await fc.assert(
     fc.property(revisionsUpTo(20, 5), revisionsUpTo(1e9, 200), (first, second) => {
       const dropped = new DroppedRevisions();
       assertInOrder(dropped, first);
@@ -37,8 +37,8 @@ test('returns revisions in order, and is reusable once empty', () => {
   );
 });
 
-test('sorts revisions that do not fit into one number', () => {
-  fc.assert(
+test('sorts revisions that do not fit into one number', async () => {
+  await fc.assert(
     fc.property(revisionsUpTo(2 ** 53 - 1, 2 ** 31 - 1), (revisions) =>
       assertInOrder(new DroppedRevisions(), revisions),
     ),

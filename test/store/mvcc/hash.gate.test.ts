@@ -158,7 +158,7 @@ describe('matches the reference implementation', () => {
   }
 
   test('for random histories', async () => {
-    await fc.assert(fc.asyncProperty(histories({ isStrict: false }), assertLikeReference), { numRuns: 400 });
+    await fc.assert(fc.property(histories({ isStrict: false }), assertLikeReference), { numRuns: 400 });
   });
 });
 

@@ -164,14 +164,14 @@ test('lists exactly the live keys that have a lease', () => {
   assert.deepEqual(new Map(model.index.leased()), new Map([...leases.slice(1), ['moved', 11n]]));
 });
 
-test('matches the reference model after random changes', () => {
+test('matches the reference model after random changes', async () => {
   const step = fc.record({
     kind: fc.constantFrom('put', 'put', 'delete', 'compact', 'sort'),
     number: fc.nat(12),
     isSame: fc.boolean(),
     back: fc.nat(6),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 120 }), (steps) => {
       const model = new Model();
       let sub = 0;

@@ -16,10 +16,10 @@ function sorted(names: readonly string[]): string[] {
   return [...ids].map((id) => names[id]!);
 }
 
-test('sorts random keys in byte order', () => {
+test('sorts random keys in byte order', async () => {
   const part = fc.constantFrom('', 'a', 'registry/', 'pods/', '\0', '\xff', 'b');
   const name = fc.array(part, { maxLength: 6 }).map((parts) => parts.join(''));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.uniqueArray(name, { maxLength: 200 }), (names) =>
       assert.deepEqual(sorted(names), names.toSorted()),
     ),

@@ -31,15 +31,15 @@ const encode = ({ lease: id, ...rest }: KeyValue): Uint8Array =>
   encodeKeyValue({ ...rest, ...leaseWords(id) });
 const hex = (encoded: Uint8Array): string => Buffer.from(encoded).toString('hex');
 
-test('encodes like the protobuf table', () => {
-  fc.assert(
+test('encodes like the protobuf table', async () => {
+  await fc.assert(
     fc.property(keyValues, (one) => assert.equal(hex(encode(one)), hex(keyValue.encode(one)))),
     { numRuns: 500 },
   );
 });
 
-test('extracts and removes the value', () => {
-  fc.assert(
+test('extracts and removes the value', async () => {
+  await fc.assert(
     fc.property(keyValues, (one) => {
       const encoded = encode(one);
       assert.equal(hex(valueOf(encoded)), hex(one.value));
@@ -50,8 +50,8 @@ test('extracts and removes the value', () => {
   );
 });
 
-test('splits a lease id into two words and joins them again', () => {
-  fc.assert(
+test('splits a lease id into two words and joins them again', async () => {
+  await fc.assert(
     fc.property(lease, (id) => {
       const { leaseLow, leaseHigh } = leaseWords(id);
       assert.equal(joinLease(leaseLow, leaseHigh), id);

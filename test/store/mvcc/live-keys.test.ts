@@ -34,9 +34,9 @@ const cases: Array<[what: string, records: Pair[], count: number]> = [
 ];
 for (const [what, records, count] of cases) test(what, () => assert.equal(countLive(records), count));
 
-test('counts live keys like a Set', () => {
+test('counts live keys like a Set', async () => {
   const change = fc.record({ key: fc.integer({ min: 0, max: 9 }), isDeletion: fc.boolean() });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(change, { maxLength: 60 }), (changes) => {
       const live = new Set<number>();
       const records = changes.map(({ key, isDeletion }, i) => {

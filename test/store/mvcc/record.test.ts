@@ -12,14 +12,14 @@ function decodeRevision(bytes: Uint8Array): { problem: string | undefined; recor
 }
 
 describe('revision keys', () => {
-  test('round-trip at any offset in a buffer', () => {
+  test('round-trip at any offset in a buffer', async () => {
     const revision = fc.record({
       main: fc.maxSafeNat(),
       sub: fc.integer({ min: 0, max: 2 ** 32 - 1 }),
       isTombstone: fc.boolean(),
       before: fc.nat(40),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(revision, ({ main, sub, isTombstone, before }) => {
         const key = encodeRevision(main, sub, isTombstone);
         const bytes = new Uint8Array(before + key.length + 1).fill(0xff);
@@ -77,9 +77,9 @@ describe('values', () => {
     lease: fc.oneof(fc.constant(0n), fc.bigInt({ min: -(2n ** 63n), max: 2n ** 63n - 1n })),
   });
 
-  test('decode to what the message table encodes', () => {
+  test('decode to what the message table encodes', async () => {
     const record = new RecordView();
-    fc.assert(
+    await fc.assert(
       fc.property(kv, fc.nat(40), (value, before) => {
         const encoded = keyValue.encode(value);
         const bytes = new Uint8Array(before + encoded.length + 8).fill(0xff);

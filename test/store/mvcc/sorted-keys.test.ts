@@ -103,14 +103,14 @@ test('sorts keys in byte order', () => {
   assert.deepEqual(found.range(''), ['B', 'a', 'a\0', 'a\0\0', '~', '\x80', '\xff']);
 });
 
-test('matches a plain array after random changes', () => {
+test('matches a plain array after random changes', async () => {
   const number = fc.nat(2999);
   const run = fc.record({
     start: number,
     count: fc.integer({ min: 1, max: 1500 }),
     isDeletion: fc.boolean(),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(run, { maxLength: 12 }), number, number, (runs, low, high) => {
       const found = new NamedKeys();
       const model = new Set<string>();

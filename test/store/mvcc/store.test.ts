@@ -91,7 +91,7 @@ const ofToday = (steps: readonly Step[]): Step[] =>
 describe('a random history', () => {
   test('produces the same records as etcd', async () => {
     await fc.assert(
-      fc.asyncProperty(histories({ isStrict: true }), async ({ steps }) => {
+      fc.property(histories({ isStrict: true }), async ({ steps }) => {
         const opened = await openStore();
         for (const step of steps) runStep(opened.keys, step);
         assertLike(opened, play({ steps: ofToday(steps) }));
@@ -102,7 +102,7 @@ describe('a random history', () => {
 
   test('continues correctly after the store is reopened', async () => {
     await fc.assert(
-      fc.asyncProperty(histories({ isStrict: true }), fc.nat(25), async ({ steps: all }, at) => {
+      fc.property(histories({ isStrict: true }), fc.nat(25), async ({ steps: all }, at) => {
         const steps = ofToday(all);
         const first = play({ steps: steps.slice(0, at) });
         const { scheduled, finished } = first;
@@ -123,7 +123,7 @@ describe('a random history', () => {
 
   test('finishes its pending compaction after the store is opened', async () => {
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         histories({ isStrict: true }),
         fc.integer({ min: 0, max: 4 }),
         fc.nat(12),

@@ -34,8 +34,8 @@ test('returns no rows for an empty or missing bucket', () => {
   assert.deepEqual([readRows(bolt, 'alarm'), readRows(bolt, 'lease')], [[], []]);
 });
 
-test('round-trips indexes', () => {
-  fc.assert(
+test('round-trips indexes', async () => {
+  await fc.assert(
     fc.property(fc.maxSafeNat(), (index) => assert.equal(indexOf(encodeIndex(index), 'term'), index)),
   );
   assert.deepEqual(Buffer.from(encodeIndex(0x0102030405)), Buffer.from('0000000102030405', 'hex'));

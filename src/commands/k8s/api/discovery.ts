@@ -1,5 +1,4 @@
 /** The documents from which clients learn the resources. Each resource has one version, that of its stored objects. */
-import { groupBy } from '../../../base/groups.ts';
 import { textAt } from '../../../format/kube/members.ts';
 import { apiGroup } from '../../../format/kube/resources.ts';
 import type { JsonInput } from '../../../format/proto/json-ids.ts';
@@ -11,8 +10,8 @@ export const READ_VERBS = ['get', 'list', 'watch'];
 /** Returns the documents by the path of their URL. */
 export function buildDiscovery(objects: KubeObjects, { resources }: Catalog): Map<string, JsonInput> {
   const served = [...resources.values()].filter(({ apiVersion }) => apiVersion !== undefined);
-  const byVersion = groupBy(served, ({ apiVersion }) => apiVersion!);
-  const groups = [...groupBy(byVersion.keys(), apiGroup)]
+  const byVersion = Map.groupBy(served, ({ apiVersion }) => apiVersion!);
+  const groups = [...Map.groupBy(byVersion.keys(), apiGroup)]
     .filter(([name]) => name !== '')
     .map(([name, groupVersions]) => describeGroup(name, groupVersions));
   return new Map<string, JsonInput>([
