@@ -65,10 +65,14 @@ export function createAgents(sdk: typeof Sdk, proxy: string, tls: { ca?: Buffer 
     // The options of the constructor apply only to the connection with the proxy.
     let status: number | undefined;
     request.once('proxyConnect', ({ statusCode }: { statusCode: number }) => (status = statusCode));
-    const socket = await tunnel(request, { ...options, ...tls });
-    if (status === TUNNEL_STATUS) return socket;
-    // The package would pass the proxy's answer on as that of the server, without TLS.
-    socket.destroy();
+    try {
+      const socket = await tunnel(request, { ...options, ...tls });
+      if (status === TUNNEL_STATUS) return socket;
+      // The package would pass the proxy's error on as that of the server, without TLS.
+      socket.destroy();
+    } catch (error) {
+      if (status === undefined || status === TUNNEL_STATUS) throw error;
+    }
     throw { name: status === PROXY_STATUS ? 'ProxyAuthenticationRequired' : 'ProxyRefused' };
   };
   return { httpsAgent, httpAgent: new sdk.HttpProxyAgent(proxy, tls) };
