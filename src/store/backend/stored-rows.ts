@@ -58,8 +58,11 @@ function copiedRows(view: BackendView, name: BucketName): Row[] {
   return rows;
 }
 
-/** Short copies share Node's pool, which halves the memory of a row. */
+const EMPTY = new Uint8Array();
+
+/** Short copies share Node's pool, which halves the memory of a row. An empty one would get a buffer of its own. */
 function copyBytes(bytes: Uint8Array): Uint8Array {
+  if (bytes.length === 0) return EMPTY;
   const { buffer, byteOffset, length } = Buffer.from(bytes);
   return new Uint8Array(buffer, byteOffset, length);
 }
