@@ -7,6 +7,7 @@ import { SegmentWriter } from '../../src/format/wal/writer.ts';
 import { runCommand } from '../support/command.ts';
 import { scratch } from '../support/scratch.ts';
 import { UNSYNCED_DISK } from '../support/simulated-member.ts';
+import { unwrapped } from '../support/text.ts';
 
 const SEGMENT_COUNT = 200_000;
 
@@ -22,6 +23,6 @@ test('wal ls lists 200,000 segments', async (t) => {
   }
   const { exitCode, stdout, stderr } = await runCommand(['wal', 'ls', walDir]);
   assert.deepEqual([exitCode, stderr], [0, '']);
-  assert.match(stdout.slice(0, 300), /last raft snapshot at 199999/);
+  assert.match(unwrapped(stdout.slice(0, 300)), /last raft snapshot at 199999/);
   assert.equal(stdout.split('.wal ').length - 1, SEGMENT_COUNT);
 });
