@@ -231,12 +231,13 @@ describe('a connection', () => {
     const under = await serverUnderTest({ limits: { streamsMax: 2 } });
     t.after(() => under.end());
     const channel = await under.connect();
-    const streams = Array.from({ length: 3 }, () => channel.stream('/test.Streams/Wait'));
-    await until(() => under.seen.calls.length === 2);
+    const [first] = ['Echo', 'Wait', 'Wait'].map((name) => channel.stream(`/test.Streams/${name}`));
+    await until(() => under.seen.calls.length === 1);
     await untilSteady(() => under.seen.calls.length);
-    assert.equal(under.seen.calls.length, 2);
-    streams[0]!.cancel();
-    await until(() => under.seen.calls.length === 3);
+    assert.equal(under.seen.calls.length, 1);
+    // After a cancellation, Node.js would still count the call when the next one arrives in the same packet.
+    first!.end();
+    await until(() => under.seen.calls.length === 2);
   });
 
   test('is closed if its client does not answer a ping', async (t) => {
