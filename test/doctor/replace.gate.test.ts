@@ -68,6 +68,19 @@ test('replaces a diverged leader', { skip }, async (t) => {
   await site.assertHealthy();
 });
 
+test('replaces the first leader of a member that has joined', { skip }, async (t) => {
+  const site = await Site.start(t, 'kubeadm', '3.6');
+  const [a, b, c] = site.nodes;
+  assert.equal((await runReplace(c, '--yes --copy-from b')).code, 0);
+  await b.stop();
+  wipe(b);
+  await a.untilServing();
+  const report = await examine(b);
+  assert.equal(report.cause?.id, 'data-wiped', report.json);
+  await runSteps(b, report);
+  await site.assertHealthy();
+});
+
 test('gives up writes that the others lack only with --copy-from', { skip }, async (t) => {
   const site = await Site.start(t, 'kubeadm', '3.6');
   const [a, b, c] = site.nodes;

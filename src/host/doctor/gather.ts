@@ -27,6 +27,7 @@ import { isBridged, readMachine } from '../machine.ts';
 import { findMountPoint } from '../mounts.ts';
 import { initialMembersOf, isSwitchedOn, settingText } from '../settings/launch.ts';
 import type { DoctorFacts, LocalFault } from './facts.ts';
+import { dropSilentConnection } from './gather/connections.ts';
 import { addUnusableKeys } from './gather/encryption.ts';
 import { compactTime } from './gather/nearby.ts';
 import { type Observation, observe } from './gather/observation.ts';
@@ -73,7 +74,12 @@ async function observeOneRun(host: Host, options: GatherOptions, context: Contex
   for (let attempt = 1; ; attempt++) {
     const seen = await observe(host, { ...options, signal });
     const facts = factsOf(seen, options);
-    const led = statusesOf(modelOf(facts)).filter(({ role }) => role !== 'none');
+    const model = modelOf(facts);
+    if (!facts.isRunning && model.entry) {
+      const peers = model.peers.flatMap(({ status }) => status ?? []);
+      await dropSilentConnection(model.entry.id, peers, seen.access.client);
+    }
+    const led = statusesOf(model).filter(({ role }) => role !== 'none');
     await markLaggards(led, seen.access.client);
     if (hasChecks && needsVerification(facts, seen)) await addVerification(facts, seen, context);
     if (hasChecks) await compareContents(facts, seen, context);
