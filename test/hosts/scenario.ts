@@ -9,6 +9,8 @@ export interface Scenario {
   /** Short name, for the selection and for recorded reports. */
   name: string;
   title: string;
+  /** Whether it needs a cluster that no other scenario has changed. */
+  needsNewCluster?: boolean;
   /** Causes a fault and cures it. The caller then checks the data, and that each host is HEALTHY. */
   run: (cluster: Cluster, operator: Operator) => Promise<void>;
 }
@@ -28,6 +30,7 @@ export function nameOf(installation: Installation, scenario: Scenario): string {
 export function declareTest(installation: Installation, scenario: Scenario): void {
   const name = nameOf(installation, scenario);
   test(`${name}: ${scenario.title}`, async (t) => {
+    if (scenario.needsNewCluster) spare = undefined;
     const cluster = await takeCluster(installation);
     const operator = new Operator(name);
     try {

@@ -147,8 +147,8 @@ async function tryReboot(hosts: readonly Host[]): Promise<void> {
  */
 function withReboot(disaster: Scenario): Scenario[] {
   const twin: Scenario = {
+    ...disaster,
     name: `${disaster.name}-after-reboot`,
-    title: disaster.title,
     run(cluster, operator) {
       operator.beginWith(() => tryReboot(cluster.hosts));
       return disaster.run(cluster, operator);

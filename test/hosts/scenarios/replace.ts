@@ -140,6 +140,7 @@ export const replaceCutShort: Scenario = {
 export const wipedFirstNode: Scenario = {
   name: 'wiped-first-node',
   title: 'replaces a wiped first node that has founded a cluster of its own',
+  needsNewCluster: true,
   async run(cluster, operator) {
     const { h1 } = cluster;
     await becomeFollower(cluster, h1);
