@@ -69,11 +69,11 @@ for (const layout of ['kubeadm', 'systemd'] as const)
     for (const name of ['server', 'peer']) await a.issue(name);
     await b.changeMembers('add', 'd', '--learner', '--peer-urls=https://127.0.0.1:1');
     await site.enableUsers();
-    for (const node of site.nodes) await assertNoAlarm(node, [], '--compare');
+    for (const node of site.nodes) await assertNoAlarm(node, ['peer-learner'], '--compare');
     await c.stop();
-    await assertNoAlarm(a, ['peer-down']);
+    await assertNoAlarm(a, ['peer-down', 'peer-learner']);
     await a.issue('server', { until: 10 });
-    await assertNoAlarm(a, ['certificate-expiring', 'peer-down']);
+    await assertNoAlarm(a, ['certificate-expiring', 'peer-down', 'peer-learner']);
   });
 
 test(

@@ -22,7 +22,8 @@ const OWN_OF_STATUS = ['version', 'dbSize', 'dbSizeInUse', 'raftIndex', 'raftTer
 const HEADERS = ['content-type', 'grpc-metadata-content-type', 'location', 'x-content-type-options'];
 
 /** Messages about invalid JSON. Ours have other words than Go's. */
-const JSON_FAULT = /^(?:proto:|JSON[: ]|invalid character |unexpected EOF$)/;
+const JSON_FAULT =
+  /^(?:proto:|JSON[: ]|invalid (?:character|escape sequence) |unexpected EOF$|exceeded max depth$)/;
 
 /** Deliberate differences: etcd's response by request. */
 const DIFFERENT: ReadonlyMap<string, RegExp> = new Map([

@@ -104,6 +104,11 @@ test(
     chmodSync(directory, 0o755);
     const dataDir = join(directory, 'data');
     const server = await startEtcd('3.6', { dataDir });
+    const object = { apiVersion: 'v1', kind: 'ConfigMap', metadata: { namespace: 'default', name: 'web' } };
+    await post(server, '/v3/kv/put', {
+      key: base64('/registry/configmaps/default/web'),
+      value: base64(JSON.stringify(object)),
+    });
     let isOver = false;
     const writing = Promise.all(
       Array.from({ length: WRITERS }, (_, writer) => writePairs(server, writer, () => isOver)),
