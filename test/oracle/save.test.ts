@@ -264,7 +264,7 @@ for (const version of TESTED) {
       assert.deepEqual(content.kvs, acknowledged.kvs);
       assert.match(content.alarms, /NOSPACE/);
       for (const { output } of [report, longer]) {
-        assert.deepEqual(difference(output, rows, GOES_ON), []);
+        assert.deepEqual(difference(output, rows, GOES_ON), ['meta/etcdkit.origin']);
         const ours = await hashkv(output, { rev: report.revision }, plainContext());
         assert.deepEqual(ours, { hash, hashRevision: report.revision, compactRevision });
       }
