@@ -19,6 +19,7 @@ export const OWN_FLAGS: readonly ServeFlag[] = [
   'snapshot',
   'rev',
   'until',
+  'backups',
   'scratch',
   'insecure-skip-auth',
   'ignore-cluster-id',
