@@ -2,9 +2,9 @@ import assert from 'node:assert/strict';
 import { lookup } from 'node:dns';
 import { createServer } from 'node:http';
 import { test, type TestContext } from 'node:test';
-import { dropSilentConnection } from '../../../src/host/doctor/gather/connections.ts';
-import { NEVER_MS } from '../../support/fake-time.ts';
-import { listenFor } from '../../support/s3-stub.ts';
+import { dropSilentConnection } from '../../../../src/host/doctor/gather/connections.ts';
+import { NEVER_MS } from '../../../support/fake-time.ts';
+import { listenFor } from '../../../support/s3-stub.ts';
 
 const ACCESS = { pairs: [], timeoutMs: NEVER_MS, signal: undefined, lookup };
 
