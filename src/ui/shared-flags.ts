@@ -7,7 +7,7 @@ export const ACCESS_FLAGS = {
   timeout: {
     kind: 'duration',
     default: '10s',
-    text: 'Wait this long for a lock, or for S3 (30s unless set); 0 waits forever',
+    text: 'Wait this long for a lock; 0 waits forever. If set, it also applies to S3',
   },
   identity: {
     kind: 'list',
