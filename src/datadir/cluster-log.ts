@@ -24,21 +24,27 @@ export type ClusterEvent = { index: number } & (
   | { kind: 'version-test'; version: string }
 );
 
+/** A v2 request of a client, or a health check of etcd 3.4 or 3.5, which is a `QGET` without a path. */
+export interface CustomRequest {
+  index: number;
+  method: string;
+  path: string;
+}
+
+/** Returns the method and the path, such as `PUT /1/key`. */
+export const formatRequest = ({ method, path }: CustomRequest): string => `${method} ${path}`.trimEnd();
+
+/** Returns whether the request can store a key. */
+export const isV2Write = ({ method }: CustomRequest): boolean => method === 'PUT' || method === 'POST';
+
 const ACCOUNT_CHANGE = /^auth(?:User|Role)(?:Add|Delete|Change|Grant|Revoke)/;
 
 export class ClusterLog {
   events: ClusterEvent[] = [];
-  /** Indexes of v2 requests, ascending. */
+  /** Indexes of the v2 requests that have a path, ascending. etcd 3.7 decodes the others as empty ranges. */
   v2Indexes: number[] = [];
-  /**
-   * Indexes of the custom v2 requests, on which etcd 3.6 and later panic. Every v2 request is custom except for the two
-   * kinds that etcd 3.5 writes itself.
-   */
-  customIndexes: number[] = [];
-  /** Method and path of the first custom v2 request, such as `PUT /1/key`. */
-  firstCustom: string | undefined;
-  /** The custom v2 requests that can store a key. A health check of etcd 3.5 is a custom request too, but only reads. */
-  v2Writes: Array<{ index: number; request: string }> = [];
+  /** The v2 requests on which etcd 3.6 panics: all except the two kinds that it converts. */
+  customRequests: CustomRequest[] = [];
   /** Indexes of entries with a string that is not UTF-8, ascending. */
   nonUtf8Indexes: number[] = [];
   /** Index of the last entry that can change which writes are allowed: an alarm or an auth request. */
@@ -63,9 +69,7 @@ export class ClusterLog {
     this.events = this.events.filter(({ index }) => isKept(index));
     this.nonUtf8Indexes = this.nonUtf8Indexes.filter(isKept);
     this.v2Indexes = this.v2Indexes.filter(isKept);
-    this.customIndexes = this.customIndexes.filter(isKept);
-    this.v2Writes = this.v2Writes.filter(({ index }) => isKept(index));
-    if (this.customIndexes.length === 0) this.firstCustom = undefined;
+    this.customRequests = this.customRequests.filter(({ index }) => isKept(index));
   }
 
   #entry({ index, type, data, at }: WalEvent & { kind: 'entry' }): void {
@@ -107,16 +111,12 @@ export class ClusterLog {
   }
 
   #v2(index: number, request: V2Request): void {
-    this.v2Indexes.push(index);
-    if (isCustomRequest(request)) {
-      this.firstCustom ??= `${request.method} ${request.path}`;
-      this.customIndexes.push(index);
-      if (['PUT', 'POST'].includes(request.method))
-        this.v2Writes.push({ index, request: `${request.method} ${request.path}` });
-    } else if (request.path === VERSION_PATH)
-      this.events.push({ index, kind: 'version', version: request.val });
+    const { method, path } = request;
+    if (path !== '') this.v2Indexes.push(index);
+    if (isCustomRequest(request)) this.customRequests.push({ index, method, path });
+    else if (path === VERSION_PATH) this.events.push({ index, kind: 'version', version: request.val });
     else {
-      const id = parseId(ATTRIBUTES_PATH.exec(request.path)![1]!.toLowerCase());
+      const id = parseId(ATTRIBUTES_PATH.exec(path)![1]!.toLowerCase());
       const attributes = attributesOf(decodeObject(request.val, {}), {});
       if (id !== undefined) this.events.push({ index, kind: 'attributes', id, ...attributes });
     }

@@ -59,6 +59,6 @@ function hasV2Data(member: MemberState): boolean {
   if (typeof start === 'string') return false;
   return (
     snapAt(start, member)?.store?.examplePath !== undefined ||
-    member.log.customIndexes.some((index) => index > start)
+    member.log.customRequests.some(({ index }) => index > start)
   );
 }

@@ -26,7 +26,7 @@ import {
   traitsOf,
   VERSIONS,
 } from '../store/versions.ts';
-import type { ClusterEvent, ClusterLog } from './cluster-log.ts';
+import { type ClusterEvent, type ClusterLog, formatRequest } from './cluster-log.ts';
 import { type MemberState, snapAt, startIndex } from './member-state.ts';
 import {
   currentCluster,
@@ -131,13 +131,20 @@ export function obstaclesAsIs(target: MinorVersion, member: MemberState, limits?
   const { schema } = member;
   const obstacles = obstaclesTo(target, member, limits);
   if (!traitsOf(target).hasStorageVersion || obstacles.some(({ kind }) => kind === 'start')) return obstacles;
-  if (schema.consistentIndex === undefined && schema.members.length > 0) {
-    const message =
-      'the database lists members but has no consistent index, so etcd exits or applies the WAL twice';
-    obstacles.unshift({ kind: 'start', severity: 'fatal', message });
-  }
-  const storage = newerStorage(target, schema);
-  return storage ? [storage, ...obstacles] : obstacles;
+  const unmigrated = [newerStorage(target, schema), missingIndex(target, schema)];
+  return [...unmigrated.filter((obstacle) => obstacle !== undefined), ...obstacles];
+}
+
+/**
+ * Returns an obstacle if the server would apply the WAL to a database that already has its members. It rejects their
+ * additions, which leaves etcd 3.6 without a voter. etcd 3.7 takes the voters from the database, and starts.
+ */
+function missingIndex(target: MinorVersion, { consistentIndex, members }: SchemaState): Obstacle | undefined {
+  if (consistentIndex !== undefined || members.length === 0) return undefined;
+  const fault = 'the database lists members but has no consistent index';
+  if (traitsOf(target).readsSnapFile)
+    return { kind: 'start', severity: 'fatal', message: `${fault}, so etcd exits or applies the WAL twice` };
+  return { kind: 'start', severity: 'lossy', message: `${fault}, so etcd applies the WAL twice` };
 }
 
 /**
@@ -270,7 +277,7 @@ function obstaclesToBuckets(
     newerInBucket(target, schema),
     newerInLog(target, start, log.events),
     v2Content(snap, readsSnap, limits),
-    customRequests(start, log),
+    customRequests(target, start, log),
     readsSnap ? undefined : v2Requests(target, start, log),
     nonUtf8Name(schema, target),
     readsSnap ? undefined : nonUtf8Entry(target, start, log),
@@ -314,17 +321,24 @@ function v2Content(
   return { kind, severity: 'note', message: accepted };
 }
 
-function customRequests(start: number, { customIndexes, firstCustom }: ClusterLog): Obstacle | undefined {
-  const index = customIndexes.findLast((at) => at > start);
-  if (index === undefined) return undefined;
-  const message = `the WAL holds requests of the v2 API (${firstCustom}) up to entry ${index}, which no etcd since 3.6 serves`;
+/**
+ * Returns an obstacle for the v2 requests that the server does not convert. etcd 3.7 skips those without a path, such as
+ * a health check, because they decode as an empty range. Source: etcd v3.7.5 server/etcdserver/apply/apply.go.
+ */
+function customRequests(target: MinorVersion, start: number, log: ClusterLog): Obstacle | undefined {
+  const skipsPathless = !traitsOf(target).readsSnapFile;
+  const replayed = log.customRequests.filter(({ index }) => index > start);
+  const requests = skipsPathless ? replayed.filter(({ path }) => path !== '') : replayed;
+  if (requests.length === 0) return undefined;
+  const { index } = requests.at(-1)!;
+  const message = `the WAL holds requests of the v2 API (${formatRequest(requests[0]!)}) up to entry ${index}, which no etcd since 3.6 serves`;
   return { kind: 'v2-content', severity: 'fatal', index, message };
 }
 
 function v2Requests(target: MinorVersion, start: number, log: ClusterLog): Obstacle | undefined {
   const index = log.v2Indexes.findLast((at) => at > start);
   if (index === undefined) return undefined;
-  const hasCustom = log.customIndexes.some((at) => at > start);
+  const hasCustom = customRequests(target, start, log) !== undefined;
   const releases = hasCustom ? '' : ` before ${SKIPS_V2_REQUESTS_SINCE}`;
   const message = `the WAL holds v2 requests up to entry ${index}; etcd ${formatMinor(target)}${releases} cannot read them, and replays everything after entry ${start}`;
   const obstacle: Obstacle = { kind: 'v2-request', severity: 'fatal', index, message };

@@ -1,6 +1,7 @@
 /** Finds the keys of the v2 API in a member. They lie in its raft snapshot and its WAL, and no backup holds them. */
 import type { WarningLog } from '../base/fs/staging.ts';
 import { ToolError } from '../errors.ts';
+import { formatRequest, isV2Write } from './cluster-log.ts';
 import type { EffectiveWal } from './effective-wal.ts';
 import { readUsableSnaps, type Snap } from './snap-reader.ts';
 import { findStartSnap } from './start.ts';
@@ -23,12 +24,12 @@ export function findV2Data(snapDir: string, wal: EffectiveWal, log: WarningLog):
       'snap.malformed',
       `failed to recover v2store from snapshot: ${snap.name} does not decode`,
     );
-  const requests = wal.cluster.customIndexes.filter((index) => index > (snap?.index ?? 0));
+  const requests = wal.cluster.customRequests.filter(({ index }) => index > (snap?.index ?? 0));
   return {
     snap,
     storePaths: snap?.store?.customPaths ?? [],
     requestCount: requests.length,
-    firstRequest: requests.length > 0 ? wal.cluster.firstCustom : undefined,
+    firstRequest: requests[0] && formatRequest(requests[0]),
   };
 }
 
@@ -39,7 +40,8 @@ export function describeV2Keys(
 ): string | undefined {
   const { snap, requestCount } = findV2Data(snapDir, wal, log);
   const stored = snap?.store?.examplePath;
-  const example = stored ?? wal.cluster.v2Writes.find(({ index }) => index > (snap?.index ?? 0))?.request;
+  const write = wal.cluster.customRequests.filter(isV2Write).find(({ index }) => index > (snap?.index ?? 0));
+  const example = stored ?? (write && formatRequest(write));
   // A later request may have deleted the keys.
   const verb = stored && requestCount === 0 ? 'has' : 'may have';
   return example && `${name} ${verb} keys of the v2 API (${example}), which a backup cannot hold`;

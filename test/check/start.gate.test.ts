@@ -148,11 +148,29 @@ describe('cluster version entries', () => {
   });
 });
 
+describe('a v2 request', () => {
+  const refusal = (request: string): RegExp => new RegExp(`v2 API \\(${request}\\) up to entry`);
+  const encode = (method: string, path = ''): Uint8Array =>
+    v2Request.encode({ id: 1n, method, path }, { zeros: 'write' });
+
+  for (const method of ['QGET', 'SYNC'])
+    test(`${method} without a path stops etcd 3.6, but no release of 3.7`, async (t) => {
+      const { starts } = await judge(t, { log: { data: { 15: encode(method) } } });
+      assertStarts(starts, [0, 0, refusal(method), 0]);
+    });
+
+  test('with a path stops both, and each names the first that it cannot read', async (t) => {
+    const data = { 14: encode('QGET'), 15: encode('QGET', '/1/key') };
+    const { starts } = await judge(t, { log: { data } });
+    assertStarts(starts, [0, 0, refusal('QGET'), refusal('QGET /1/key')]);
+  });
+});
+
 test('reports that members without a consistent index would be added twice', async (t) => {
   const members = metaRows({ consistent_index: undefined });
   const { starts } = await judge(t, { database: { buckets: { meta: members } } });
-  // The missing row is damage, so no start is promised for etcd 3.4 and 3.5.
-  assertStarts(starts, [/applies the WAL twice/, /applies the WAL twice/]);
+  // Only etcd 3.6 cannot start. The missing row is damage, so no start is promised for the others.
+  assertStarts(starts, [/exits or applies the WAL twice/]);
   const empty = await judge(t, { database: { buckets: { meta: members, members: [] } } });
   assertStarts(empty.starts, []);
 });

@@ -45,8 +45,12 @@ test('converts known v2 requests, and marks the others as custom', () => {
   add(log, 4, v2('PUT', '/1/foo', 'x'));
   add(log, 5, v2('DELETE', '/0/version'));
   add(log, 6, v3({ v2: { id: 1n, method: 'PUT', path: '/0/version', val: '3.6.0' } }));
-  assert.deepEqual(log.v2Indexes, [1, 2, 3, 4, 5, 6]);
-  assert.deepEqual(log.customIndexes, [3, 4, 5]);
+  assert.deepEqual(log.v2Indexes, [1, 2, 4, 5, 6]);
+  assert.deepEqual(log.customRequests, [
+    { index: 3, method: 'SYNC', path: '' },
+    { index: 4, method: 'PUT', path: '/1/foo' },
+    { index: 5, method: 'DELETE', path: '/0/version' },
+  ]);
   assert.deepEqual(log.events, [
     { index: 1, kind: 'version', version: '3.5.0' },
     { index: 2, kind: 'attributes', id: 255n, name: 'n', clientUrls: ['u'] },
@@ -61,10 +65,7 @@ test('drops the events of entries that a new leader replaces', () => {
   add(log, 2, v3({ clusterVersionSet: { ver: '3.6.0' } }));
   add(log, 3, v2('PUT', '/1/foo'));
   log.add({ kind: 'truncate', index: 2, at });
-  assert.deepEqual(
-    [log.events.length, log.v2Indexes, log.customIndexes, log.firstCustom],
-    [1, [], [], undefined],
-  );
+  assert.deepEqual([log.events.length, log.v2Indexes, log.customRequests], [1, [], []]);
 });
 
 test('throws for an entry that does not decode', () => {

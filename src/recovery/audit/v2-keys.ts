@@ -4,6 +4,7 @@
  * v2 requests are not replayed, so one that may have stored a key counts too, until the next raft snapshot.
  */
 import { ToolError } from '../../errors.ts';
+import { formatRequest, isV2Write } from '../../datadir/cluster-log.ts';
 import { detectDataVersion } from '../../datadir/data-version.ts';
 import type { EffectiveWal } from '../../datadir/effective-wal.ts';
 import { readSnapDirectory } from '../../datadir/snap-reader.ts';
@@ -54,6 +55,6 @@ function findV2Keys({
     if (!(error instanceof ToolError)) throw error;
   }
   // Without a readable raft snapshot, only the WAL can show them.
-  const [first] = wal.cluster.v2Writes;
-  return first && `${name} may have keys of the v2 API (${first.request})`;
+  const first = wal.cluster.customRequests.find(isV2Write);
+  return first && `${name} may have keys of the v2 API (${formatRequest(first)})`;
 }
