@@ -92,7 +92,7 @@ const NOT_DAMAGE = new Set([
   // Errors of other commands.
   ...['agreement.cluster', 'bolt.not-found', 'log.database-behind', 'mvcc.compacted', 'mvcc.future'],
   // An unsupported file.
-  ...['bolt.big-endian', 'schema.unsupported'],
+  ...['bolt.big-endian', 'schema.rows', 'schema.unsupported'],
   // The advice is `compare`: the files of one member do not show whether it is the wrong one.
   'schema.corrupt',
 ]);
