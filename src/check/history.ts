@@ -14,7 +14,7 @@ import type { Page } from '../format/bolt/page.ts';
 import type { Keyring } from '../format/kube/encryption.ts';
 import { KeyTable, RECORD_START } from '../store/mvcc/key-table.ts';
 import { type CompactionMarks, compactRevisionOf, readMarks } from '../store/mvcc/marks.ts';
-import { RecordView } from '../store/mvcc/record.ts';
+import { isPossiblePut, RecordView } from '../store/mvcc/record.ts';
 import { KubeTally, type KubeTraces } from './kube-tally.ts';
 import { ZeroSuspects } from './zeroed-values.ts';
 
@@ -325,8 +325,7 @@ export class HistoryCheck implements NewestByKey {
     if (isFirst) return undefined;
     if (state !== 0) return 'although the key was deleted before';
     if (main > this.#compactRevision) return 'but the key has no earlier record';
-    const isPossible = version > 1 && create > 0 && main - create >= version - 1;
-    return isPossible ? undefined : 'which is impossible';
+    return isPossiblePut(this.#record, main) ? undefined : 'which is impossible';
   }
 
   /**

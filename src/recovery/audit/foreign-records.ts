@@ -10,7 +10,7 @@ import { scanPuts } from '../../replay/last-position.ts';
 import { namedKeys } from '../../replay/losses.ts';
 import type { Pair } from '../../store/backend/backend.ts';
 import { BoltView } from '../../store/backend/bolt-view.ts';
-import type { RecordView } from '../../store/mvcc/record.ts';
+import { isPossiblePut, type RecordView } from '../../store/mvcc/record.ts';
 import { eachRecord } from '../../store/mvcc/records.ts';
 import type { AuditCase } from './case.ts';
 import type { ScannedDatabase } from './scans.ts';
@@ -78,7 +78,8 @@ async function hasUnloggedKeys(keys: Set<string>, { ownWals, result, pacer }: Au
 
 /**
  * Returns the records of the result that look like damaged copies of those in a damaged database, as the `latin1` key of that
- * database by revision. Damage in another page does not explain such a difference, but a wrong SHA-256 alone does.
+ * database by revision. Damage in another page does not explain such a difference, but a wrong SHA-256 alone does, and so
+ * does a copy that contradicts itself.
  */
 export async function findSuspectRecords(audit: AuditCase): Promise<Map<number, string>> {
   const suspects = new Map<number, string>();
@@ -89,11 +90,20 @@ export async function findSuspectRecords(audit: AuditCase): Promise<Map<number, 
     const [equal, altered] = [new Set<number>(), new Map<number, string>()];
     await comparePuts(database, audit, 0, ({ key, record, revision, own, isEqual }) => {
       if (isEqual) equal.add(revision);
-      else if (own && damageBetween(record, own)) altered.set(revision, key);
+      else if (own && damageBetween(record, own)) {
+        const isCopyWrong = !isCoherent(record, revision) && isCoherent(own, revision);
+        if (!isCopyWrong) altered.set(revision, key);
+      }
     });
     for (const [revision, key] of altered) if (!equal.has(revision)) suspects.set(revision, key);
   }
   return suspects;
+}
+
+/** Returns whether the numbers of a put agree with each other and with its position. */
+function isCoherent(record: Uint8Array, revision: number): boolean {
+  const put = keyValue.decode(record);
+  return put.modRevision === revision && isPossiblePut(put, revision);
 }
 
 interface ComparedPut {

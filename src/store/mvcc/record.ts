@@ -169,3 +169,12 @@ export function encodeRevision(main: number, sub: number, isTombstone = false): 
 export function joinLease(low: number, high: number): bigint {
   return high === 0 ? BigInt(low) : BigInt.asIntN(64, (BigInt(high) << 32n) | BigInt(low));
 }
+
+/** Returns whether a put at `revision` can have this version and creation, whatever came before it. */
+export function isPossiblePut(
+  { createRevision, version }: { createRevision: number; version: number },
+  revision: number,
+): boolean {
+  if (version === 1) return createRevision === revision;
+  return version > 1 && createRevision > 0 && revision - createRevision >= version - 1;
+}

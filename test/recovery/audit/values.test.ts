@@ -183,6 +183,24 @@ test('doubts an uncovered value if a damaged database has another copy of it', a
   assert.match(losses.map(({ message }) => message).join(), /another copy of 1 value/);
 });
 
+for (const field of ['createRevision', 'modRevision', 'version'])
+  test(`trusts a backup beside a copy of its record with an impossible ${field}`, async (t) => {
+    const member = await SimulatedMember.start(t);
+    member.apply(put('old', 'intact value'), ...puts(200));
+    const backup = join(scratch(t), 'backup.db');
+    writeFileSync(backup, sealed(await member.commit()));
+    member.apply(...puts(100));
+    const database = await member.commit();
+    const { valueStart, valueEnd } = mapDatabase(database).records[0]!;
+    const record = keyValue.decode(database.subarray(valueStart, valueEnd));
+    assert.equal(record.modRevision, 2);
+    database.set(keyValue.encode({ ...record, [field]: 3 }), valueStart);
+    const dataDir = await member.directory({ database, firstIndex: 10 });
+    const { verdict, losses } = await recoverGraded([dataDir, backup], {}, plainContext());
+    assert.deepEqual(losses, []);
+    assert.match(verdict, /^CONSISTENT/);
+  });
+
 test('names a key in which a backup differs from a database with damage that cannot be located', async (t) => {
   const member = await SimulatedMember.start(t);
   member.apply(put('iban', 'DE-1000'), ...puts(300));
