@@ -69,7 +69,9 @@ build_rclone() {
 }
 
 # Prints the shared libraries of programs. ldd calls the programs of Kubernetes static, but they need the loader.
+# Debian's libraries come first, because an image does not search the folder of another compiler.
 libraries_of() {
+  local -x LD_LIBRARY_PATH=/lib/$HOSTTYPE-linux-gnu
   { ldd /bin/true && ldd "$@" || true; } 2>/dev/null | grep -oP '\s\K/[^ ]*'
 }
 
