@@ -1,5 +1,4 @@
 /** Reads the end of etcd's log, and splits it into the runs of the process. */
-import { execFile } from 'node:child_process';
 import { statSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { isFile } from '../base/fs/directory.ts';
@@ -7,6 +6,7 @@ import { openFile, readAt } from '../base/fs/source.ts';
 import { ToolError } from '../errors.ts';
 import { readContainerLog } from './docker.ts';
 import { type Host, localPathIn, mountOf } from './host.ts';
+import { readProgramOutput } from './program-output.ts';
 import type { Root } from './root.ts';
 import { settingList } from './settings/launch.ts';
 
@@ -49,9 +49,9 @@ const ERROR =
   /"level":"(?:error|warn)"(?!.*(?:check file permission|failed to update storage version|Failed to detect schema version)).*"error":"|db file is flocked|level=error| E \| /;
 
 /** Returns the last runs, oldest first. The list is empty if there is no log. */
-export async function readRuns(host: Host, timeoutMs: number): Promise<LoggedRun[]> {
+export async function readRuns(host: Host): Promise<LoggedRun[]> {
   try {
-    const texts = await textsOf(host, timeoutMs);
+    const texts = await textsOf(host);
     const runs = texts.flatMap(({ text, restartCount }) =>
       splitRuns(text.split('\n').filter((line) => line !== '')).map((lines) => ({ lines, restartCount })),
     );
@@ -72,29 +72,21 @@ function logFilesOf({ settings, view }: Host): string[] {
 }
 
 /** Returns the end of a unit's journal, or an empty text. With `ageMs`, only the lines since then. */
-export function readJournal(
-  root: Root,
-  unit: string,
-  { timeoutMs, ageMs }: { timeoutMs: number; ageMs?: number },
-): Promise<string> {
+export function readJournal(root: Root, unit: string, ageMs?: number): Promise<string> {
   const args = ['-u', unit, '-o', 'cat', '-n', `${JOURNAL_LINES}`, '--no-pager'];
   if (ageMs !== undefined) args.push(`--since=-${ageMs}ms`);
   if (root.path !== '/') args.push(`--root=${root.path}`);
-  const limits = { timeout: timeoutMs, killSignal: 'SIGKILL', maxBuffer: 16 * TAIL_BYTES } as const;
-  return new Promise((resolve) => execFile('journalctl', args, limits, (_, stdout) => resolve(stdout)));
+  return readProgramOutput('journalctl', args, { maxBuffer: 16 * TAIL_BYTES });
 }
 
-async function textsOf(
-  host: Host,
-  timeoutMs: number,
-): Promise<Array<{ text: string; restartCount?: number }>> {
+async function textsOf(host: Host): Promise<Array<{ text: string; restartCount?: number }>> {
   const { log, root } = host;
   const [file] = logFilesOf(host);
   const tail = file && tailOf(file);
   if (tail) return [{ text: tail }];
   if (!log) return [];
   if ('containerId' in log) return [{ text: readContainerLog(log.engine, log.containerId, JOURNAL_LINES) }];
-  if ('unit' in log) return [{ text: await readJournal(root, log.unit, { timeoutMs }) }];
+  if ('unit' in log) return [{ text: await readJournal(root, log.unit) }];
   const pods = root.list(log.podDirectory).filter((name) => name.startsWith('kube-system_etcd-'));
   const folders = pods.map((name) => join(log.podDirectory, name, 'etcd'));
   const logsIn = (folder: string): string[] =>

@@ -301,10 +301,11 @@ function callersOf(host: Host, sockets: readonly TcpSocket[]): string[] {
 }
 
 /** Returns the version of the image or of the program, or undefined if it is unknown. */
-export async function readHostVersion(
-  { version, release, root }: Host,
-  timeoutMs: number,
-): Promise<InstalledVersion | undefined> {
+export async function readHostVersion({
+  version,
+  release,
+  root,
+}: Host): Promise<InstalledVersion | undefined> {
   if (!version || !('program' in version)) return version && { ...version, release };
-  return await readProgramVersion(root, version.program, timeoutMs);
+  return await readProgramVersion(root, version.program);
 }

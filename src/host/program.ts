@@ -1,11 +1,11 @@
 /** Finds the program of a unit, and reads its version. */
-import { execFile } from 'node:child_process';
 import { join } from 'node:path';
 import { isFile } from '../base/fs/directory.ts';
 import { isControlledByRoot } from '../base/fs/resolution.ts';
 import { openFile, readAt } from '../base/fs/source.ts';
 import { ToolError } from '../errors.ts';
 import { type MinorVersion, parseVersion } from '../store/versions.ts';
+import { readProgramOutput } from './program-output.ts';
 import type { Root } from './root.ts';
 
 const ELF_MAGIC = '\x7fELF';
@@ -47,19 +47,12 @@ function binaryOf(path: string): string | undefined {
  * Returns the version of etcd's program, or undefined if it is unknown. Runs the program only if it is a binary of this
  * machine that only root can change. Any other one is searched for the names of etcd's Go modules.
  */
-export async function readProgramVersion(
-  root: Root,
-  program: string,
-  timeoutMs: number,
-): Promise<InstalledVersion | undefined> {
+export async function readProgramVersion(root: Root, program: string): Promise<InstalledVersion | undefined> {
   const path = findProgram(root, program);
   const binary = path && binaryOf(path);
   if (!binary || root.isForeign) return undefined;
   if (root.path !== '/' || binary !== path || !isControlledByRoot(path)) return searchVersion(binary);
-  const limits = { timeout: timeoutMs, killSignal: 'SIGKILL', env: {} } as const;
-  const text = await new Promise<string>((resolve) =>
-    execFile(path, ['--version'], limits, (_, stdout) => resolve(stdout)),
-  );
+  const text = await readProgramOutput(path, ['--version'], { env: {} });
   return parseRelease(/^etcd Version: (\S+)/m.exec(text)?.[1] ?? '');
 }
 

@@ -22,7 +22,7 @@ const FATAL_LINES: ReadonlyArray<[line: string, shown?: string]> = [
 for (const [line, shown = line] of FATAL_LINES)
   test(`ends a run with the error ${shown}`, async (t) => {
     const root = hostTree(t, { ...unit('ETCD_LOG_OUTPUTS=/etcd.log'), 'etcd.log': `${line}\nmore\n` });
-    const [run] = await readRuns(findHost({ root }), 0);
+    const [run] = await readRuns(findHost({ root }));
     assert.deepEqual([run?.isFatal, run?.lastError], [true, shown]);
   });
 
@@ -35,7 +35,7 @@ test('takes the last line of etcd 3.4 in the journal as its error, until the nex
   ];
   const log = [...failedRun, 'Starting etcd.service...', 'etcd Version: 3.4.23'].join('\n');
   const root = hostTree(t, { ...unit('ETCD_LOG_OUTPUTS=/etcd.log'), 'etcd.log': log });
-  const runs = await readRuns(findHost({ root }), 0);
+  const runs = await readRuns(findHost({ root }));
   assert.deepEqual(
     runs.map(({ lastError }) => lastError),
     [failedRun[1], undefined],
@@ -56,7 +56,7 @@ for (const text of UNIT_LINES) {
     const end = "etcd.service: Failed with result 'exit-code'.\nFailed to start etcd.service - etcd.";
     const log = ['{"msg":"Running: "}', 'panic: old', end, text, end].join('\n');
     const root = hostTree(t, { ...unit('ETCD_LOG_OUTPUTS=/etcd.log'), 'etcd.log': log });
-    const runs = await readRuns(findHost({ root }), 0);
+    const runs = await readRuns(findHost({ root }));
     assert.deepEqual(
       runs.map(({ lastError }) => lastError),
       ['panic: old', shown],

@@ -32,7 +32,7 @@ test('runs nothing below a root, and takes the version from the bytes if they ha
   ] as const;
   for (const [content, minor] of contents) {
     const root = new Root(hostTree(t, { 'opt/etcd': `\x7fELF${content}` }));
-    assert.equal((await readProgramVersion(root, '/opt/etcd', 1))?.minor, minor);
+    assert.equal((await readProgramVersion(root, '/opt/etcd'))?.minor, minor);
   }
 });
 
@@ -41,7 +41,7 @@ test('runs a program of this machine only if no other user can change it', NEEDS
   const isRunAfter = async (change: (tree: string) => void): Promise<boolean> => {
     const tree = hostTree(t, { 'opt/etcd': '\x7fELF' });
     change(tree);
-    return (await readProgramVersion(new Root(), join(tree, 'opt/etcd'), 1)) !== undefined;
+    return (await readProgramVersion(new Root(), join(tree, 'opt/etcd'))) !== undefined;
   };
   assert.equal(await isRunAfter(() => {}), true);
   for (const part of ['', 'opt', 'opt/etcd']) {

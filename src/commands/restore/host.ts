@@ -30,8 +30,6 @@ import { formatMinor, knownVersion, type Version } from '../../store/versions.ts
 import type { HandoverOptions } from './handover.ts';
 import type { HostService, RestoreRequest } from './request.ts';
 
-const TIMEOUT_MS = 2000;
-
 /** Returns the installations of the host whose settings are known, or the options for k3s or RKE2. */
 export async function prepareHost(
   options: RestoreRequest,
@@ -148,7 +146,7 @@ function ifReadable<T>(read: () => T): T | undefined {
 }
 
 async function readKnownVersion(host: Host): Promise<Version | undefined> {
-  const version = await readHostVersion(host, TIMEOUT_MS);
+  const version = await readHostVersion(host);
   return version && knownVersion(formatMinor(version));
 }
 

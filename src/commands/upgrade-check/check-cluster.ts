@@ -19,7 +19,7 @@ import { type FindingJson, findingJson } from '../../ui/report-entry.ts';
 import type { ClusterRoute } from './ctl-step.ts';
 import { accessFlags, installStep } from './own-member.ts';
 import { isComplete, judgeQuorum, judgeVersions, planSteps, type Rollout, unaskedPeers } from './rollout.ts';
-import { type Survey, surveyEndpoints, surveyFromHost, TIMEOUT_MS } from './survey.ts';
+import { type Survey, surveyEndpoints, surveyFromHost } from './survey.ts';
 import { hasReached, parseUpgradeTarget, type UpgradeTarget } from './target.ts';
 import type { UpgradeCheckOptions, UpgradeCheckResult } from './types.ts';
 import { checkUpgrade, warningsOfFindings } from './upgrade-check.ts';
@@ -65,7 +65,7 @@ export async function upgradeCheck(
   if (!subject) return await checkAlone();
 
   const { host } = subject;
-  const version = host && (await readHostVersion(host, TIMEOUT_MS));
+  const version = host && (await readHostVersion(host));
   const installed = version && (version.release ?? formatMinor(version));
   const result = await checkMember(subject, { target, installed, route }, options, context);
   const { memberId, running } = result;

@@ -16,7 +16,7 @@ import { readPairFile } from '../../host/certificates.ts';
 import type { MemberMessage } from '../../format/proto/cluster-service.ts';
 
 /** Deadline of each request. */
-export const TIMEOUT_MS = 5000;
+const TIMEOUT_MS = 5000;
 
 export interface SurveyedMember {
   id: string;

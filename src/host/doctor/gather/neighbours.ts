@@ -1,13 +1,12 @@
 /** Guesses peers from the neighbour tables of the kernel. Their calls to a closed port leave no socket, but an entry there. */
-import { execFile } from 'node:child_process';
 import { isIPv6 } from 'node:net';
 import { networkInterfaces } from 'node:os';
 import { readProcessFile } from '../../processes.ts';
 import { findProgram } from '../../program.ts';
 import { hostOfUrl } from '../../readers/static-pod.ts';
+import { readProgramOutput } from '../../program-output.ts';
 import { Root } from '../../root.ts';
 
-const TIMEOUT_MS = 2000;
 const ARP_ROW = /^(?<address>[\d.]+)\s+\S+\s+(?!0x0\s)\S+\s+\S+\s+\S+\s+(?<device>\S+)$/gm;
 const IPV6_ROW = /^(?!fe80:)(?<address>[\da-f:]+) dev (?<device>\S+) lladdr /gm;
 
@@ -28,11 +27,7 @@ export function parseNeighbours(table: string): Neighbour[] {
 /** The kernel has no file for this table. Returns an empty text without the program `ip`. */
 async function readIpv6Table(): Promise<string> {
   const program = findProgram(new Root(), 'ip');
-  if (program === undefined) return '';
-  const limits = { timeout: TIMEOUT_MS, killSignal: 'SIGKILL' } as const;
-  return await new Promise((resolve) =>
-    execFile(program, ['-6', 'neigh'], limits, (_, stdout) => resolve(stdout)),
-  );
+  return program === undefined ? '' : await readProgramOutput(program, ['-6', 'neigh']);
 }
 
 /** Returns each URL of this machine once for each neighbour on the interface of its address. */

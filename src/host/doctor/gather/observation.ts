@@ -85,7 +85,7 @@ export interface Observation extends PeerResults {
 }
 
 export async function observe(host: Host, options: ObserveOptions): Promise<Observation> {
-  const { timeoutMs, signal } = options;
+  const { signal } = options;
   const beganMs = Date.now();
   const machine = host.root.isForeign ? undefined : await readMachine(host);
   const running = findOutdatedProcess(host, machine);
@@ -126,10 +126,10 @@ export async function observe(host: Host, options: ObserveOptions): Promise<Obse
   };
   const isPodDown = host.kind === 'kubeadm' && !mayRun;
   const [version, runs, inactiveUnits, imageError, own, peerAnswer, results] = await Promise.all([
-    readHostVersion(host, timeoutMs),
-    readRuns(host, timeoutMs),
-    readInactiveUnits(host, timeoutMs),
-    isPodDown ? readImageError(host, timeoutMs) : undefined,
+    readHostVersion(host),
+    readRuns(host),
+    readInactiveUnits(host),
+    isPodDown ? readImageError(host) : undefined,
     mayRun ? askOwnClientPort(loaded, pairs, access.client) : undefined,
     ownAnswer,
     machine ? askPeers(search, access) : { peers: [], answers: [], atOwnUrls: [] },
