@@ -44,7 +44,7 @@ export function writesSection({ writes: { axis, bins, undatedCount } }: SpaceFig
     ? plural((first.to - first.from) / 1000 + 1, 'second')
     : plural(first.to - first.from + 1, 'revision');
   return markup`<p class="note">Since the last compaction, ${width} in each bar.${isTime && ' The times are estimated from those in the Kubernetes objects.'}
-    ${undatedCount > 0 && `The last bar includes ${plural(undatedCount, 'write')} without a time, which can be much later.`}</p>
+    ${undatedCount > 0 && ` The last bar includes ${plural(undatedCount, 'write')} without a time, which can be much later.`}</p>
     <svg class="chart" height="${DELETES_BASE + 20}" role="img" aria-label="Writes by ${axis}">
     ${series('leaf', BYTES_BASE, 92, (bin) => bin.bytes)}
     ${series('branch', DELETES_BASE, 34, (bin) => bin.deleteCount)}

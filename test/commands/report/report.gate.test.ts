@@ -220,7 +220,7 @@ test('says how many writes follow the last time', async () => {
   const records = Array.from({ length: 100 }, (_, i) =>
     i < 70 ? renewal(i + 2, i) : put(i + 2, `key-${i}`),
   );
-  assert.match(await htmlOf(backupOf(records)), /The last bar includes 30 writes without a time/);
+  assert.match(await htmlOf(backupOf(records)), /\. The last bar includes 30 writes without a time/);
 });
 
 test('shows the writes by revision if only a few of them have times', async () => {
