@@ -6,7 +6,7 @@
  * about 60 bytes of memory per user key.
  */
 import { readAt } from '../base/fs/source.ts';
-import { latin1, showBytes } from '../base/bytes/order.ts';
+import { compareBytes, latin1, showBytes } from '../base/bytes/order.ts';
 import type { ErrorCode, Severity } from '../errors.ts';
 import type { BoltFile } from '../format/bolt/file.ts';
 import { ELEMENT_SIZE } from '../format/bolt/layout.ts';
@@ -338,7 +338,7 @@ export class HistoryCheck implements NewestByKey {
     if (state === 0) return true;
     const { keyStart, keyEnd } = this.#record;
     const known = readAt(this.#bolt.source, this.#float(KEY_OFFSET), this.#word(KEY_SIZE));
-    const isSame = Buffer.compare(known, page.bytes.subarray(keyStart, keyEnd)) === 0;
+    const isSame = compareBytes(known, page.bytes.subarray(keyStart, keyEnd)) === 0;
     this.#hasCollision ||= !isSame;
     return isSame;
   }

@@ -1,4 +1,5 @@
 /** Checks the rows of bucket `lease`. The key is an 8-byte id, and the value is a leasepb.Lease with the same id. */
+import { compareBytes } from '../base/bytes/order.ts';
 import { ToolError } from '../errors.ts';
 import type { BoltFile } from '../format/bolt/file.ts';
 import type { Page } from '../format/bolt/page.ts';
@@ -32,7 +33,7 @@ function addLease(page: Page, index: number, ids: LeaseIdSet): string | undefine
     if (row.ttl > TTL_MAX)
       return `lease ${id.toString(16)} has a time to live of ${row.ttl} s, above etcd's maximum of ${TTL_MAX} s`;
     const { ttl, remainingTtl } = row;
-    const isCanonical = Buffer.compare(lease.encode({ id, ttl, remainingTtl }), value) === 0;
+    const isCanonical = compareBytes(lease.encode({ id, ttl, remainingTtl }), value) === 0;
     return isCanonical
       ? undefined
       : `the row of lease ${id.toString(16)} holds fields that etcd does not write`;

@@ -1,5 +1,5 @@
 /** The schema layer of verify: required buckets, fields of `meta`, membership, alarms, users, versions. */
-import { latin1 } from '../base/bytes/order.ts';
+import { compareBytes, latin1 } from '../base/bytes/order.ts';
 import { decodeString } from '../base/text/go-text.ts';
 import {
   type ErrorCode,
@@ -267,7 +267,7 @@ function checkAuth(walk: DatabaseWalk, state: SchemaState, report: Report): void
   for (const [index, user] of state.users.entries()) {
     for (const role of user.roles) {
       if (role === 'root' || roles.has(role)) continue;
-      const row = walk.rows.get('authUsers')?.find(({ key }) => Buffer.compare(key, user.name) === 0);
+      const row = walk.rows.get('authUsers')?.find(({ key }) => compareBytes(key, user.name) === 0);
       const where = { ...(row ? placeOf(row) : {}), bucket: 'authUsers' };
       report('schema.auth', 'lossy', `user ${users[index]} has role ${role}, which does not exist`, where);
     }

@@ -5,6 +5,7 @@
  */
 import { lookup } from 'node:dns/promises';
 import { isIP } from 'node:net';
+import { compareBytes } from '../base/bytes/order.ts';
 import { UsageError } from '../errors.ts';
 import { clusterId, isMemberCalled, memberId } from '../format/ids.ts';
 import type { Member } from '../format/proto/member-json.ts';
@@ -75,7 +76,7 @@ export function plannedConfState(members: readonly Member[]): Pick<ConfState, 'v
 }
 
 const quote = (text: string): string => JSON.stringify(text);
-const compareText = (a: string, b: string): number => Buffer.compare(Buffer.from(a), Buffer.from(b));
+const compareText = (a: string, b: string): number => compareBytes(Buffer.from(a), Buffer.from(b));
 
 function refused(message: string): UsageError {
   return new UsageError('restore.membership', message, {

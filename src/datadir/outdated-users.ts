@@ -3,6 +3,7 @@
  * batch holds only lower keys. Until the next commit, a permission check then sees an old row of the user.
  * Source: `bucketBuffer.Range` in etcd v3.5 server/mvcc/backend/tx_buffer.go; seen in etcd 3.5.35.
  */
+import { compareBytes } from '../base/bytes/order.ts';
 import type { InternalRaftRequest } from '../format/proto/rpcpb.ts';
 import { ROOT } from '../store/apply/users.ts';
 
@@ -22,7 +23,7 @@ export class OutdatedUsers {
     const written = grant?.user ?? (revoke ?? request.authUserAdd ?? request.authUserChangePassword)?.name;
     if (written === undefined) return;
     for (const [name, indexes] of this.#causes)
-      if (Buffer.compare(Buffer.from(written), Buffer.from(name)) < 0) indexes.push(index);
+      if (compareBytes(Buffer.from(written), Buffer.from(name)) < 0) indexes.push(index);
     if ((grant ?? revoke)?.role === ROOT && written !== ROOT && !this.#causes.has(written))
       this.#causes.set(written, []);
   }

@@ -2,6 +2,7 @@
  * Detects WAL records that decode, but that etcd never writes at their position. A record's checksum covers only its
  * data, so it protects neither the record type nor the first record of a segment, which has no data.
  */
+import { compareBytes } from '../base/bytes/order.ts';
 import { closing } from '../base/closing.ts';
 import { readAt } from '../base/fs/source.ts';
 import type { FindingSink } from '../errors.ts';
@@ -22,7 +23,7 @@ export function checkBeginning(segment: Segment, sink: FindingSink): void {
   if (!first || (first.fault && first.fault.code !== 'wal.record.crc')) return;
   const expected = recordMessage.encode({ type: RECORD_TYPE.crc, crc: first.crc }, { zeros: 'write' });
   const length = Math.min(expected.length, first.size - FRAME_WORD_SIZE);
-  const isWhole = Buffer.compare(readAt(source, first.offset + FRAME_WORD_SIZE, length), expected) === 0;
+  const isWhole = compareBytes(readAt(source, first.offset + FRAME_WORD_SIZE, length), expected) === 0;
   if (first.type === RECORD_TYPE.crc && first.data.length === 0 && isWhole) return;
   const where = { file: segment.path, offset: first.offset };
   sink({

@@ -2,6 +2,7 @@
  * Parses URL lists like etcd's flags: sorted, and normalized like Go's net/url. Errors use etcd's messages. Source:
  * etcd v3.6 client/pkg/types/urls.go.
  */
+import { compareBytes } from '../base/bytes/order.ts';
 import { CorruptError, type ToolError, UsageError } from '../errors.ts';
 import { formatId } from './ids.ts';
 
@@ -9,7 +10,7 @@ import { formatId } from './ids.ts';
 type Refuse = (message: string) => ToolError;
 
 const quote = (text: string): string => JSON.stringify(text);
-const compareText = (a: string, b: string): number => Buffer.compare(Buffer.from(a), Buffer.from(b));
+const compareText = (a: string, b: string): number => compareBytes(Buffer.from(a), Buffer.from(b));
 
 /** Returns the normalized URLs in byte order. */
 export function parseUrls(texts: readonly string[], refuse: Refuse): string[] {

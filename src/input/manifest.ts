@@ -3,6 +3,7 @@
  * omitted, and a final SHA-256 detects any change. The digest does not authenticate the sender.
  */
 import { createHash } from 'node:crypto';
+import { compareBytes } from '../base/bytes/order.ts';
 import { CorruptError, ToolError, UnsupportedError } from '../errors.ts';
 import { INCLUDED_DIRECTORY, normalName, problemOfName } from '../format/archive/entry-name.ts';
 import { formatId, parseId } from '../format/ids.ts';
@@ -240,7 +241,7 @@ export function decodeManifest(bytes: Uint8Array): Manifest {
   const names = new Set<string>();
   for (const [i, { name }] of manifest.parts.entries())
     if (names.size === names.add(name).size) fail(`parts[${i}].name`, 'is a duplicate');
-  if (Buffer.compare(encodeManifest(manifest), bytes) !== 0)
+  if (compareBytes(encodeManifest(manifest), bytes) !== 0)
     fail('sha256', 'does not match: the text was changed since it was written');
   return manifest;
 }

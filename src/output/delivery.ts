@@ -1,5 +1,6 @@
 /** Sends an archive to a file, a command or a callback. A file is committed only after it has been read back. */
 import { createHash } from 'node:crypto';
+import { compareBytes } from '../base/bytes/order.ts';
 import { stageFile } from '../base/fs/staging.ts';
 import { startSha256 } from '../base/hash/sha256.ts';
 import { CommandInput } from '../base/work/shell-command.ts';
@@ -86,7 +87,7 @@ function fileSink(to: FileDestination, verify: Content['verify'], { disk }: Cont
       await disk.startSync(staged.fd);
       staged.seal();
       const found = await startSha256({ path: staged.temporary, length: size }).result;
-      if (Buffer.compare(found, sha256) !== 0) {
+      if (compareBytes(found, sha256) !== 0) {
         throw new CorruptError('backup.digest', `${path} does not read back as it was written`, {
           where: { file: path },
           hint: 'write to another disk: this disk or the memory is faulty',

@@ -1,8 +1,15 @@
 /** Compares byte strings in the order of etcd and bbolt, and formats them for messages. */
 
-/** Returns a negative number, zero or a positive number if `a` sorts before, equal to or after `b`. */
+/** Largest typed array that V8 keeps inside its heap. */
+const HEAP_ARRAY_SIZE_MAX = 64;
+
+/**
+ * Returns -1, 0 or 1 if `a` sorts before, equal to or after `b`. Use it instead of `Buffer.compare`, which moves a small
+ * array out of the heap. If that starts a collection that deoptimizes the caller, Node.js 26 aborts.
+ */
 export function compareBytes(a: Uint8Array, b: Uint8Array): number {
-  return Buffer.compare(a, b);
+  if (a.length > HEAP_ARRAY_SIZE_MAX && b.length > HEAP_ARRAY_SIZE_MAX) return Buffer.compare(a, b);
+  return Math.sign(compareRuns(a, 0, a.length, b, 0, b.length));
 }
 
 /** The function behind `toString('latin1')`. It accepts any `Uint8Array`, which avoids allocating a `Buffer`. */

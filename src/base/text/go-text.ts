@@ -54,9 +54,8 @@ export function* pieces(bytes: Uint8Array): Generator<Uint8Array> {
 
 /** Returns whether `bytes` is valid UTF-8 and all characters are printable. */
 export function isPrintable(bytes: Uint8Array): boolean {
-  if (!isUtf8(bytes)) return false;
   for (const piece of pieces(bytes)) if (utf8(piece).search(UNPRINTABLE) >= 0) return false;
-  return true;
+  return isUtf8(bytes);
 }
 
 /** Returns `bytes` as text if it is printable, otherwise as hex. */
@@ -118,7 +117,9 @@ const RAW_BYTE = /[\udc80-\udcff]/u;
 
 /** Decodes a Go string, which may contain invalid UTF-8. {@link encodeString} restores the original bytes. */
 export function decodeString(bytes: Uint8Array): string {
-  if (isUtf8(bytes)) return utf8(bytes);
+  const text = utf8(bytes);
+  // `isUtf8` comes second, because it shares the fault that `compareBytes` avoids.
+  if (!text.includes('\ufffd') || isUtf8(bytes)) return text;
   const units = Buffer.allocUnsafe(2 * bytes.length);
   let length = 0;
   for (let at = 0; at < bytes.length;) {
@@ -134,7 +135,7 @@ export function decodeString(bytes: Uint8Array): string {
 /** Encodes text as UTF-8 and restores the raw bytes that {@link decodeString} preserved. */
 export function encodeString(text: string): Uint8Array {
   if (!hasRawBytes(text)) return Buffer.from(text);
-  const bytes = Buffer.alloc(Buffer.byteLength(text));
+  const bytes = Buffer.allocUnsafe(Buffer.byteLength(text));
   let length = 0;
   for (const character of text) {
     if (hasRawBytes(character)) bytes[length++] = character.charCodeAt(0) - RAW_BYTE_BASE;

@@ -17,7 +17,7 @@
  *
  * Memory is 32 bytes per key, besides that of `missing-keys.ts`, which runs in the same pass.
  */
-import { fromLatin1, latin1, showBytes } from '../../base/bytes/order.ts';
+import { compareBytes, fromLatin1, latin1, showBytes } from '../../base/bytes/order.ts';
 import type { InternalRaftRequest, PutRequest, RequestOp } from '../../format/proto/rpcpb.ts';
 import { leaseKey } from '../../store/apply/leases.ts';
 import { readChanged, type ScanRange } from '../../store/backend/backend.ts';
@@ -453,6 +453,6 @@ function isConditionalUpdate(put: PutRequest, { requestTxn: txn }: RequestOp, re
   if (!txn || put.value.length < DISTINCTIVE_BYTES) return false;
   return txn.compare.some(
     ({ key, modRevision = 0n }) =>
-      modRevision > 0n && modRevision < revision && Buffer.compare(key, put.key) === 0,
+      modRevision > 0n && modRevision < revision && compareBytes(key, put.key) === 0,
   );
 }

@@ -3,6 +3,7 @@
  * unknown until the stream ends, so the last 32 bytes received are always held back from the hash.
  */
 import { createHash } from 'node:crypto';
+import { compareBytes } from '../../base/bytes/order.ts';
 import { CorruptError } from '../../errors.ts';
 import { hasTrailer, TRAILER_SIZE } from './trailer.ts';
 
@@ -35,7 +36,7 @@ export class IncomingBackup {
       });
     }
     const computed = this.#hash.digest();
-    if (Buffer.compare(this.#tail, computed) === 0) return computed;
+    if (compareBytes(this.#tail, computed) === 0) return computed;
     const [sent, found] = [Buffer.from(this.#tail).toString('hex'), computed.toString('hex')];
     const text = `${from} sent SHA-256 ${sent}, but its database hashes to ${found}`;
     throw new CorruptError('backup.digest', text);

@@ -4,6 +4,7 @@
  * client/v3/snapshot, etcdutl/snapshot.
  */
 import { createHash } from 'node:crypto';
+import { compareBytes } from '../../base/bytes/order.ts';
 import { readAt, type Source } from '../../base/fs/source.ts';
 import { CorruptError, ToolError } from '../../errors.ts';
 
@@ -83,7 +84,7 @@ export function checkDigest(source: Source, { digest, databaseSize }: Backup, co
       upstream: 'snapshot missing hash but --skip-hash-check=false',
     });
   }
-  if (Buffer.compare(digest, computed) === 0) return;
+  if (compareBytes(digest, computed) === 0) return;
   throw new CorruptError('backup.digest', DIGEST_MISMATCH, {
     where: { ...where, offset: databaseSize },
     upstream: `expected sha256 [${digest.join(' ')}], got [${computed.join(' ')}]`,

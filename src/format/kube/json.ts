@@ -1,4 +1,5 @@
 /** Prints objects as JSON like kubectl: sorted keys, indented by four spaces. */
+import { compareBytes } from '../../base/bytes/order.ts';
 import { canIndent } from '../proto/json-indentation.ts';
 import { type JsonObject, type JsonValue, stringifyJson } from '../proto/json-ids.ts';
 
@@ -27,5 +28,5 @@ function sortedKeys(object: JsonObject): string[] {
   const keys = Object.keys(object).filter((key) => object[key] !== undefined);
   // Without surrogates, that is the order of JavaScript's strings.
   if (!keys.some((key) => SURROGATE.test(key))) return keys.sort();
-  return keys.sort((a, b) => Buffer.compare(Buffer.from(a), Buffer.from(b)));
+  return keys.sort((a, b) => compareBytes(Buffer.from(a), Buffer.from(b)));
 }

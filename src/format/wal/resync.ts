@@ -2,6 +2,7 @@
  * Finds the next frame after a damaged length word, so that a check can continue. The search is a heuristic. It accepts
  * a position that holds two consecutive records with consistent CRCs, or one record that ends the segment.
  */
+import { compareBytes } from '../../base/bytes/order.ts';
 import { readAt, type Source } from '../../base/fs/source.ts';
 import { crc32c } from '../../base/hash/crc32c.ts';
 import { Cursor } from '../../base/bytes/cursor.ts';
@@ -62,7 +63,7 @@ export function endsAtCut(source: Source, from: number): boolean {
   for (let end = source.size; end > from; end -= CHUNK_SIZE) {
     const start = Math.max(from, end - CHUNK_SIZE);
     const chunk = readAt(source, start, end - start);
-    if (Buffer.compare(chunk, Buffer.alloc(chunk.length)) === 0) continue;
+    if (compareBytes(chunk, Buffer.alloc(chunk.length)) === 0) continue;
     const dataEnd = start + chunk.findLastIndex((byte) => byte !== 0) + 1;
     return dataEnd % SECTOR_SIZE === 0 || source.size - dataEnd < FRAME_WORD_SIZE;
   }

@@ -2,6 +2,7 @@
  * Reads one segment record by record through a read buffer, called the window. Checks the frames and the running CRC,
  * and continues after a damaged record if its frame length is usable. `reader.ts` interprets the records.
  */
+import { compareBytes } from '../../base/bytes/order.ts';
 import type { Source } from '../../base/fs/source.ts';
 import { crc32c } from '../../base/hash/crc32c.ts';
 import type { ErrorCode } from '../../errors.ts';
@@ -333,7 +334,7 @@ function isZeroRun(bytes: Uint8Array, start: number, end: number): boolean {
 function firstNonZero(bytes: Uint8Array, start: number, end: number): number {
   for (let at = start; at < end; at += ZEROS.length) {
     const stop = Math.min(end, at + ZEROS.length);
-    if (stop - at > 64 && Buffer.compare(bytes.subarray(at, stop), ZEROS.subarray(0, stop - at)) === 0)
+    if (stop - at > 64 && compareBytes(bytes.subarray(at, stop), ZEROS.subarray(0, stop - at)) === 0)
       continue;
     for (let i = at; i < stop; i++) if (bytes[i] !== 0) return i;
   }

@@ -1,4 +1,5 @@
 /** Helpers for stored values that may be too large to load at once. */
+import { compareBytes } from '../../base/bytes/order.ts';
 import { PART_SIZE } from '../keys/shown-key.ts';
 
 export interface StoredValue {
@@ -20,7 +21,7 @@ export function firstDifference(
   for (let at = 0; ; at += PART_SIZE) {
     const [a, b] = [left.next().value, right.next().value] as (Uint8Array | undefined)[];
     if (!a || !b) return a || b ? at : undefined;
-    if (Buffer.compare(a, b) === 0) continue;
+    if (compareBytes(a, b) === 0) continue;
     let i = 0;
     while (i < a.length && a[i] === b[i]) i++;
     return at + i;

@@ -1,4 +1,5 @@
 /** Assembles all buckets except `key` for a salvage, each from the newest tree in which it is undamaged. */
+import { compareBytes } from '../../base/bytes/order.ts';
 import { plural } from '../../base/text/humanize.ts';
 import { CorruptError } from '../../errors.ts';
 import { lease as leaseMessage } from '../../format/proto/leasepb.ts';
@@ -63,8 +64,8 @@ function putRows(backend: Backend, bucket: BucketName, rows: readonly Row[] = []
 function isLeaseRow({ key, value }: Row): boolean {
   try {
     const { id, ttl, remainingTtl } = leaseMessage.decode(value);
-    const isCanonical = Buffer.compare(leaseMessage.encode({ id, ttl, remainingTtl }), value) === 0;
-    return Buffer.compare(leaseKey(id), key) === 0 && ttl > 0 && ttl <= TTL_MAX && isCanonical;
+    const isCanonical = compareBytes(leaseMessage.encode({ id, ttl, remainingTtl }), value) === 0;
+    return compareBytes(leaseKey(id), key) === 0 && ttl > 0 && ttl <= TTL_MAX && isCanonical;
   } catch (error) {
     if (error instanceof CorruptError) return false;
     throw error;

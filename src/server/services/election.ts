@@ -1,4 +1,5 @@
 /** The v3election service. etcd v3.6 server/etcdserver/api/v3election. */
+import { compareBytes } from '../../base/bytes/order.ts';
 import { onDispose } from '../../base/closing.ts';
 import * as messages from '../../format/proto/concurrency-services.ts';
 import type { MessageInit } from '../../format/proto/field.ts';
@@ -82,7 +83,7 @@ class Election {
     const contest = this.#contest(name);
     const mine = await contest.enter(own, value);
     try {
-      if (mine.found && Buffer.compare(mine.found.value, value) !== 0) await this.#put(mine, own, value);
+      if (mine.found && compareBytes(mine.found.value, value) !== 0) await this.#put(mine, own, value);
       await contest.turnOf(mine);
     } catch (error) {
       await this.#delete(mine).catch(() => {});

@@ -50,7 +50,7 @@ export interface Rights {
   write: KeyIntervals;
 }
 
-const byText = (a: string, b: string): number => Buffer.compare(encodeString(a), encodeString(b));
+const byText = (a: string, b: string): number => compareBytes(encodeString(a), encodeString(b));
 
 export class Users {
   /** Whether authentication is enabled. */

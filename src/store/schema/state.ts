@@ -2,7 +2,7 @@
  * Decodes the small buckets of a database. A malformed row is reported and skipped. Source: etcd v3.6
  * server/storage/schema, server/etcdserver/version.
  */
-import { latin1 } from '../../base/bytes/order.ts';
+import { compareBytes, latin1 } from '../../base/bytes/order.ts';
 import {
   CorruptError,
   type ErrorCode,
@@ -206,14 +206,14 @@ function flagOf(value: Uint8Array): boolean {
 
 function userOf(row: Row): User {
   const user = userMessage.decode(row.value);
-  if (Buffer.compare(user.name, row.key) !== 0)
+  if (compareBytes(user.name, row.key) !== 0)
     throw malformed(`the value has the different user name ${JSON.stringify(latin1(user.name))}`);
   return user;
 }
 
 function roleOf(row: Row): Role {
   const role = roleMessage.decode(row.value);
-  if (Buffer.compare(role.name, row.key) !== 0)
+  if (compareBytes(role.name, row.key) !== 0)
     throw malformed(`the value has the different role name ${JSON.stringify(latin1(role.name))}`);
   return role;
 }

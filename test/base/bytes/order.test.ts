@@ -12,6 +12,20 @@ import * as fc from '../../support/fast-check.ts';
 
 const short = fc.uint8Array({ maxLength: 4, max: 3 });
 
+test('compares as Node does, but passes it no small array', (t) => {
+  const arrays = [0, 1, 64, 65, 66].flatMap((size) =>
+    [1, 200].map((byte) => new Uint8Array(size).fill(byte)),
+  );
+  const pairs = arrays.flatMap((a) => arrays.map((b) => [a, b] as const));
+  const expected = pairs.map(([a, b]) => Buffer.compare(a, b));
+  const { mock } = t.mock.method(Buffer, 'compare');
+  assert.deepEqual(
+    pairs.map(([a, b]) => compareBytes(a, b)),
+    expected,
+  );
+  assert.equal(Math.min(...mock.calls.flatMap((call) => call.arguments.map(({ length }) => length))), 65);
+});
+
 test('compares byte ranges in byte order', async () => {
   const sign = Math.sign;
   await fc.assert(
