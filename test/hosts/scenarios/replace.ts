@@ -122,6 +122,8 @@ export const replaceCutShort: Scenario = {
     };
     await expectSuccess(operator, h3, 'kill_at add KILL replace --copy-from h1');
     await h3.reboot();
+    // A kubelet that starts before containerd fails, and systemd starts it again 10 s later.
+    if (cluster.installation === 'kubeadm') await h3.waitUntil('has_booted');
     assert.deepEqual(await listWarnings(), ['two-voters']);
     await expectSuccess(operator, h3, 'kill_at promote KILL replace');
     await h3.reboot();
