@@ -1,6 +1,6 @@
 /** Three real members and a client that keeps writing, for tests that change the files of a member. */
 import assert from 'node:assert/strict';
-import { rmSync } from 'node:fs';
+import { readdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import type { TestContext } from 'node:test';
 import { Client } from '../../src/client/client.ts';
@@ -145,18 +145,29 @@ export class BusyCluster {
   async #killWithTail(index: number): Promise<void> {
     const server = this.servers[index]!;
     const peers = this.servers.filter((peer) => peer !== server);
-    await this.lead(index);
-    await this.write();
-    for (const { pid } of peers) process.kill(pid, 'SIGSTOP');
+    let hasTail = false;
+    while (!hasTail) {
+      await this.lead(index);
+      await this.write();
+      for (const { pid } of peers) process.kill(pid, 'SIGSTOP');
+      await until(() => peers.every(({ pid }) => isFrozen(pid)));
+      hasTail = await this.#tryAppend(index);
+      if (hasTail) await server.kill();
+      for (const { pid } of peers) process.kill(pid, 'SIGCONT');
+    }
+    const { commit, lastIndex } = readWal(server.dataDir);
+    assert.ok(lastIndex > commit, 'the WAL has no uncommitted entry');
+  }
+
+  /** Returns whether a new put has reached the WAL of a member. It does not if the member has lost the leadership. */
+  async #tryAppend(index: number): Promise<boolean> {
+    const { dataDir } = this.servers[index]!;
     const key = `tail/${this.#writeCount}`;
     const put = this.#at(index).call('Put', { key: Buffer.from(key) }, { timeoutMs: CALL_TIMEOUT_MS });
     let hasFailed = false;
     put.catch(() => (hasFailed = true));
-    await until(() => hasFailed || isInWal(server.dataDir, key), 20);
-    await server.kill();
-    for (const { pid } of peers) process.kill(pid, 'SIGCONT');
-    const { commit, lastIndex } = readWal(server.dataDir);
-    assert.ok(lastIndex > commit, 'the WAL has no uncommitted entry');
+    await until(() => hasFailed || isInWal(dataDir, key), 20);
+    return isInWal(dataDir, key);
   }
 
   /** Makes a member the leader. */
@@ -249,6 +260,14 @@ export class BusyCluster {
 
 export async function clusterVersionOf({ endpoint }: EtcdServer): Promise<string> {
   return ((await (await fetch(`${endpoint}/version`)).json()) as { etcdcluster: string }).etcdcluster;
+}
+
+/** SIGSTOP takes effect only when the process next runs. Until then, its threads can confirm an entry. */
+function isFrozen(pid: number): boolean {
+  const tasks = `/proc/${pid}/task`;
+  return readdirSync(tasks).every((id) =>
+    /^State:\s+T/m.test(readFileSync(join(tasks, id, 'status'), 'utf8')),
+  );
 }
 
 function isInWal(dataDir: string, key: string): boolean {
