@@ -1,7 +1,6 @@
 // Builds the checkout, then runs one tier of tests: `node test/run.mjs fast|gate|full|search [AREA…]`.
 import { spawnSync } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
-import { runtimeOf, RUNTIMES } from '../scripts/runtime.mjs';
 
 process.chdir(fileURLToPath(new URL('..', import.meta.url)));
 const build = spawnSync('sh', ['-c', '"$0" scripts/build.mjs >&2 && times', process.execPath], {
@@ -16,8 +15,4 @@ const { main } = await import('../dist/test/runner/main.js').catch((error) => {
   process.stderr.write(`${error.message}\n`);
   process.exit(2);
 });
-const runtimes = Object.keys(RUNTIMES).map((major) => ({
-  major,
-  folder: () => runtimeOf(major, process.arch),
-}));
-process.exitCode = await main(process.argv.slice(2), { buildTimes: build.stdout, runtimes });
+process.exitCode = await main(process.argv.slice(2), build.stdout);

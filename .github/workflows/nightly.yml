@@ -15,7 +15,6 @@ jobs:
       matrix:
         script:
           - test:full -- unit static release
-          - test:full -- runtimes
           - test:full -- fuzz
           - test:full -- crash hostile
           - test:full -- oracle --shard 1/2

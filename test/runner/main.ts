@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { HANG_MS, SEED } from '../support/tier.ts';
 import type { Job } from './job.ts';
-import { areaNames, jobsOfFiles, planJobs, type Runtime, type Shard } from './plan.ts';
+import { AREAS, jobsOfFiles, planJobs, type Shard } from './plan.ts';
 import { parseCpuSeconds } from './process.ts';
 import { type QueueResult, type QueueSettings, runQueue } from './queue.ts';
 import { type Tier, TIERS } from './tiers.ts';
@@ -24,6 +24,15 @@ const IGNORED_VARIABLE =
 
 const TIME_IS_OVER = Symbol('the search has reached its minutes');
 const SEARCH = { command: 'npm run test:search', cpuSecondsMax: Infinity };
+
+const USAGE = [
+  'usage: npm test [-- AREA…]',
+  '       .ci/run [AREA…]',
+  '       npm run test:full [-- AREA… --shard K/N]',
+  '       npm run test:search -- --minutes N [AREA…]',
+  "AREA is a part of a test file's path, or one of these:",
+  `  ${AREAS.join(' ')}\n`,
+].join('\n');
 
 interface Request {
   tier: Tier;
@@ -43,15 +52,12 @@ interface Pass {
 const print = (text: string): void => void process.stdout.write(`${text}\n`);
 
 /** Runs a tier and returns the exit code. `buildTimes` is the output of the shell's `times` after the build. */
-export async function main(
-  argv: string[],
-  { buildTimes, runtimes }: { buildTimes: string; runtimes: readonly Runtime[] },
-): Promise<number> {
+export async function main(argv: string[], buildTimes: string): Promise<number> {
   let request: Request;
   try {
-    request = parseRequest(argv, runtimes);
+    request = parseRequest(argv);
   } catch (error) {
-    process.stderr.write(`${(error as Error).message}\n${usage(runtimes)}`);
+    process.stderr.write(`${(error as Error).message}\n${USAGE}`);
     return 2;
   }
   const interruption = new AbortController();
@@ -69,18 +75,7 @@ export async function main(
   }
 }
 
-function usage(runtimes: readonly Runtime[]): string {
-  return [
-    'usage: npm test [-- AREA…]',
-    '       .ci/run [AREA…]',
-    '       npm run test:full [-- AREA… --shard K/N]',
-    '       npm run test:search -- --minutes N [AREA…]',
-    "AREA is a part of a test file's path, or one of these:",
-    `  ${areaNames(runtimes).join(' ')}\n`,
-  ].join('\n');
-}
-
-function parseRequest(args: string[], runtimes: readonly Runtime[]): Request {
+function parseRequest(args: string[]): Request {
   const options = {
     minutes: { type: 'string' },
     shard: { type: 'string' },
@@ -98,12 +93,12 @@ function parseRequest(args: string[], runtimes: readonly Runtime[]): Request {
   if (!isSearch && values.minutes) throw new Error('--minutes is a flag of test:search');
   if (minutes !== undefined && !(minutes > 0)) throw new Error('--minutes needs a number above 0');
   if (isSearch && words.length === 0) words.push('fuzz');
-  const jobs = planJobs(tier, words, runtimes, parseShard(values.shard));
+  const jobs = planJobs(tier, words, parseShard(values.shard));
   // Every word must contribute, or a run would pass without the tests that it names.
-  const areas = words.filter((word) => areaNames(runtimes).includes(word));
+  const areas = words.filter((word) => AREAS.includes(word));
   const parts = words.filter((word) => !areas.includes(word));
   const selections = [...areas.map((area) => [area, ...parts]), ...parts.map((part) => [...areas, part])];
-  const empty = selections.find((selection) => planJobs(tier, selection, runtimes).length === 0);
+  const empty = selections.find((selection) => planJobs(tier, selection).length === 0);
   if (empty) throw new Error(`no test of "${TIERS[tier].command}" matches ${empty.join(' and ')}`);
   if (jobs.length === 0) throw new Error(`shard ${values.shard} has no test`);
   return { tier, jobs, minutes, printsEvents: values.events === true };

@@ -3,12 +3,8 @@ import { test } from 'node:test';
 import { jobsOfFiles, planJobs, testNames } from './plan.ts';
 import { type Tier, tierOf } from './tiers.ts';
 
-const RUNTIMES = [{ major: '24', folder: () => 'node-24' }];
-
-const namesOf = (tier: Tier, ...words: string[]): string[] =>
-  planJobs(tier, words, RUNTIMES).map(({ name }) => name);
-const filesOf = (tier: Tier): Set<string> =>
-  new Set(planJobs(tier, [], RUNTIMES).flatMap(({ files }) => files ?? []));
+const namesOf = (tier: Tier, ...words: string[]): string[] => planJobs(tier, words).map(({ name }) => name);
+const filesOf = (tier: Tier): Set<string> => new Set(planJobs(tier, []).flatMap(({ files }) => files ?? []));
 
 test('takes the tier of a file from its folder and its suffix', () => {
   const names = ['store/a', 'store/a.gate', 'fuzz/a.gate', 'fuzz/a', 'host/doctor/a', 'store/a.full'];
@@ -17,21 +13,21 @@ test('takes the tier of a file from its folder and its suffix', () => {
 });
 
 test('the gate runs the files of npm test on the plain host, unless they are selected', () => {
-  assert.equal(planJobs('gate', [], RUNTIMES).filter(({ defersSkips }) => defersSkips).length, 1);
+  assert.equal(planJobs('gate', []).filter(({ defersSkips }) => defersSkips).length, 1);
   assert.ok(!namesOf('gate').includes('tidy'));
   assert.ok(namesOf('gate', 'unit').includes('tidy'));
-  assert.deepEqual(jobsOfFiles(['/a copy/dist/test/tidy.test.js']), planJobs('gate', ['tidy'], RUNTIMES));
+  assert.deepEqual(jobsOfFiles(['/a copy/dist/test/tidy.test.js']), planJobs('gate', ['tidy']));
 });
 
 test('puts each job into one shard, with the builds that it needs', () => {
-  const shards = [0, 1, 2].map((index) => planJobs('full', ['oracle'], RUNTIMES, { index, count: 3 }));
+  const shards = [0, 1, 2].map((index) => planJobs('full', ['oracle'], { index, count: 3 }));
   assert.ok(shards.every(([first]) => first!.name === 'build etcd'));
   const names = shards.flatMap((jobs) => jobs.slice(1).map(({ name }) => name));
   assert.deepEqual(names.sort(), namesOf('full', 'oracle').slice(1).sort());
 });
 
 test('npm test runs only test files, and builds nothing for them', () => {
-  assert.ok(planJobs('fast', [], RUNTIMES).every(({ files, needs }) => files && !needs));
+  assert.ok(planJobs('fast', []).every(({ files, needs }) => files && !needs));
 });
 
 test('selects by area and by a part of the path, with the builds that the selection needs', () => {
@@ -42,9 +38,4 @@ test('selects by area and by a part of the path, with the builds that the select
     'oracle/api.gate on level',
   ]);
   assert.deepEqual(namesOf('gate', 'hostile'), []);
-});
-
-test('runs other versions of Node only if they are named', () => {
-  assert.ok(!namesOf('full').some((name) => name.includes('Node')));
-  assert.deepEqual(namesOf('full', 'runtimes', 'tidy'), ['tidy on Node 24']);
 });

@@ -1,17 +1,10 @@
 /** Turns a tier and a selection of areas into the queue of jobs. */
 import { readdirSync } from 'node:fs';
-import { delimiter, join, resolve } from 'node:path';
+import { join } from 'node:path';
 import { BUILT_VERSIONS } from '../oracle/cache.ts';
 import { projectRoot } from '../support/project.ts';
 import type { Job } from './job.ts';
 import { areaOf, FOLDER_AREAS, isInTier, type Tier, tierOf } from './tiers.ts';
-
-/** A pinned release of Node. */
-export interface Runtime {
-  major: string;
-  /** Returns the folder with `bin/node`. Downloads the release on first use. */
-  folder: () => string;
-}
 
 /** One of `count` parts of the jobs. */
 export interface Shard {
@@ -21,7 +14,8 @@ export interface Shard {
 
 const ROOT = projectRoot();
 const STATIC_CHECKS = ['lint', 'format:check', 'knip', 'package'];
-const DEFAULT_AREAS = ['unit', 'static', 'plain-host', ...FOLDER_AREAS];
+/** The words that select an area. */
+export const AREAS = ['unit', 'static', 'plain-host', ...FOLDER_AREAS];
 /** The test of the whole API beside real etcd. `test:full` repeats it on the LevelDB engine. */
 const API_TEST = 'oracle/api.gate';
 
@@ -39,26 +33,16 @@ export function testNames(): string[] {
     .sort();
 }
 
-/** Returns every word that selects an area. */
-export function areaNames(runtimes: readonly Runtime[]): string[] {
-  return [...DEFAULT_AREAS, 'runtimes', ...runtimes.map(({ major }) => `node-${major}`)];
-}
-
 const compiled = (name: string): string => join(ROOT, 'dist', 'test', `${name}.test.js`);
 
 /**
  * Returns the jobs of a tier, after the builds that they need. Each word is an area or a part of a file's path. A file
  * is selected if it is in one of the areas and its path has one of the parts.
  */
-export function planJobs(
-  tier: Tier,
-  words: readonly string[],
-  runtimes: readonly Runtime[],
-  shard: Shard = { index: 0, count: 1 },
-): Job[] {
-  const areas = words.filter((word) => areaNames(runtimes).includes(word));
+export function planJobs(tier: Tier, words: readonly string[], shard: Shard = { index: 0, count: 1 }): Job[] {
+  const areas = words.filter((word) => AREAS.includes(word));
   const parts = words.filter((word) => !areas.includes(word));
-  const hasArea = (area: string): boolean => (areas.length > 0 ? areas : DEFAULT_AREAS).includes(area);
+  const hasArea = (area: string): boolean => (areas.length > 0 ? areas : AREAS).includes(area);
   const hasPart = (path: string): boolean => parts.length === 0 || parts.some((part) => path.includes(part));
   const names = testNames().filter((name) => isInTier(name, tier) && hasPart(`test/${name}.test.ts`));
   const unitNames = names.filter((name) => areaOf(name) === 'unit');
@@ -71,12 +55,7 @@ export function planJobs(
     jobs.push(...unitJobs(unitNames.filter((name) => !hasPlainHost || tierOf(name) !== 'fast')));
   if (hasArea('static') && tier !== 'fast' && parts.length === 0)
     jobs.push(...STATIC_CHECKS.map((script) => ({ name: script, command: ['npm', 'run', '-s', script] })));
-  if (tier === 'full') {
-    if (hasArea('oracle') && names.includes(API_TEST)) jobs.push(levelJob(API_TEST));
-    for (const runtime of runtimes)
-      if (hasArea('runtimes') || hasArea(`node-${runtime.major}`))
-        jobs.push(...runtimeJobs(unitNames, runtime));
-  }
+  if (tier === 'full' && hasArea('oracle') && names.includes(API_TEST)) jobs.push(levelJob(API_TEST));
 
   const own = jobs.filter((_, index) => index % shard.count === shard.index);
   const builds = buildJobs(tier).filter(({ name }) => own.some(({ needs }) => needs?.includes(name)));
@@ -129,13 +108,4 @@ function unitJobs(names: readonly string[]): Job[] {
 function levelJob(name: string): Job {
   const env = { ETCDKIT_BACKEND: 'level', ETCDKIT_FULL: '' };
   return { ...fileJob(name, 'full'), name: `${name} on level`, env };
-}
-
-/** node_modules is not rebuilt, so zlib-sync loads on one version only, and the others test its fallback. */
-function runtimeJobs(names: readonly string[], { major, folder }: Runtime): Job[] {
-  const bin = resolve(folder(), 'bin');
-  // Scripts that the tests start find `node` through PATH.
-  const env = { PATH: `${bin}${delimiter}${process.env['PATH']}`, ETCDKIT_FULL: '' };
-  const command = [join(bin, 'node')];
-  return unitJobs(names).map((job) => ({ ...job, name: `${job.name} on Node ${major}`, command, env }));
 }
