@@ -1,22 +1,40 @@
 import { test } from 'node:test';
 import { backupCommand } from '../../../src/commands/backup/command.ts';
-import { flagEffectTests } from '../../support/flag-effects.ts';
+import { flagEffectTests, type SetUp } from '../../support/flag-effects.ts';
 import { connectionEffects, hostEffects, plantDisk } from '../../support/shared-effects.ts';
+import { startBackupSource } from '../../support/backup-source.ts';
+import { addOldBackups } from './job.ts';
+
+const JOB = 'backup backups --source job --endpoints $PLACE --dial-timeout 10m';
+const OLDEST = /^file backups\/etcd-20200101/m;
+
+const serveBesideBackups: SetUp = async (directory, t) => {
+  addOldBackups(directory);
+  return { place: (await startBackupSource(t)).endpoint };
+};
 
 const TESTS = flagEffectTests(
   backupCommand,
   {
     ...connectionEffects('backup backups'),
     ...hostEffects('backup backups'),
-    keep: 'commands/backup/backup.gate.test.ts',
-    'keep-daily': 'commands/backup/backup.gate.test.ts',
-    'keep-weekly': 'commands/backup/backup.gate.test.ts',
-    'keep-monthly': 'commands/backup/backup.gate.test.ts',
+    keep: [JOB, '--keep 2', OLDEST, serveBesideBackups],
+    'keep-daily': [JOB, '--keep-daily 2', OLDEST, serveBesideBackups],
+    'keep-weekly': [JOB, '--keep-weekly 2', OLDEST, serveBesideBackups],
+    'keep-monthly': [JOB, '--keep-monthly 2', OLDEST, serveBesideBackups],
     source: ['backup backups --endpoints 127.0.0.1:0', '--source a/b', /--source needs/],
     'encrypt-to': ['backup backups --endpoints 127.0.0.1:0', '--encrypt-to wrong', /not a public key/],
-    include: 'commands/backup/included.gate.test.ts',
+    include: [
+      'backup backups --endpoints 127.0.0.1:0',
+      '--include backup.db',
+      /--include needs --encrypt-to/,
+    ],
     sse: ['backup backups --endpoints 127.0.0.1:0', '--sse AES256', /needs a destination in S3/],
-    'sse-kms-key-id': 'commands/backup/destination.gate.test.ts',
+    'sse-kms-key-id': [
+      'backup backups --endpoints 127.0.0.1:0',
+      '--sse-kms-key-id key',
+      /needs a destination in S3/,
+    ],
     output: ['backup backups -w prometheus', '-o job.prom', /^file job\.prom$/m],
   },
   { prepare: plantDisk },

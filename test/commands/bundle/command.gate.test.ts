@@ -23,7 +23,12 @@ const TESTS = flagEffectTests(
       /requires a data directory/,
     ],
     'accept-loss': ['bundle create changed.db -o new.tar', '--accept-loss', /^file new\.tar$/m],
-    'with-time': 'golden/bundle/create.txt',
+    'with-time': [
+      'bundle create backup.db -o new.tar',
+      '--with-time',
+      /SOURCE_DATE_EPOCH/,
+      () => ({ environment: { SOURCE_DATE_EPOCH: 'never' } }),
+    ],
     quiet: ['bundle create backup.db -o new.tar', '--quiet', /^bundled/m],
   },
   { prepare: writeChanged },

@@ -14,7 +14,7 @@ const TESTS = flagEffectTests(
     'write-out': [FAILING, '-w prometheus', /^etcdkit_drill_success\S* 0$/m],
     'max-age': ['drill backup.db', '--max-age 1ms', /TOO OLD/],
     exclude: ['drill backups --etcd absent', '--exclude a.db', /a\.db is skipped/],
-    'encryption-config': 'commands/drill/drill.gate.test.ts',
+    'encryption-config': [FAILING, '--encryption-config absent.yaml', /absent\.yaml/],
     until: [FAILING, '--until 999', /is in the future/],
     backups: ['drill backup.db --until 5', '--backups absent.db', /absent\.db/],
     'target-version': ['drill backup.db', '--to 3.5', /as etcd 3\.5/],

@@ -2,7 +2,7 @@ import { copyFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { duCommand } from '../../../src/commands/du/command.ts';
-import { flagEffectTests } from '../../support/flag-effects.ts';
+import { flagEffectTests, keepsAnswer } from '../../support/flag-effects.ts';
 import { kubernetesDatabase } from '../../support/kubernetes.ts';
 
 const TESTS = flagEffectTests(
@@ -19,7 +19,7 @@ const TESTS = flagEffectTests(
     'to-rev': ['du backup.db --top 1 --top-by churn', '--to-rev 17', / to 17:/],
     'compact-rev': ['du backup.db', '--compact-rev 17', /to revision 17/],
     'wal-dir': ['du data', '--wal-dir data/member/snap', /member\/wal \(not used by this member\)/],
-    quiet: 'contract/quiet.test.ts',
+    quiet: keepsAnswer('du backup.db'),
   },
   { prepare: (directory) => copyFileSync(kubernetesDatabase('k8s-small'), join(directory, 'k8s.db')) },
 );

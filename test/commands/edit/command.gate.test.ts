@@ -1,11 +1,16 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { edit, editCommand } from '../../../src/commands/edit/command.ts';
-import { flagEffectTests } from '../../support/flag-effects.ts';
+import { flagEffectTests, type SetUp } from '../../support/flag-effects.ts';
 import { addAwkwardInputs } from '../../support/awkward-inputs.ts';
 import { fixture } from '../../support/fixtures.ts';
+import { Readable } from 'node:stream';
 
 const DRY = 'edit backup.db --disarm --dry-run';
+
+const typePassword: SetUp = (_, t) => {
+  t.mock.getter(process, 'stdin', () => Readable.from([Buffer.from('secret\n')]));
+};
 
 const TESTS = flagEffectTests(
   editCommand,
@@ -18,7 +23,7 @@ const TESTS = flagEffectTests(
     disarm: ['edit backup.db --compact --dry-run', '--disarm', /no alarm is active/],
     'revoke-lease': [DRY, '--revoke-lease 6155a1fc06338611', /revoked lease/],
     auth: [DRY, '--auth disable', /authentication is already disabled/],
-    password: 'commands/edit/command.gate.test.ts',
+    password: [DRY, '--password root', /changed the password of user "root"/, typePassword],
     'accept-loss': ['edit plain.db --disarm --dry-run', '--accept-loss', /^exit 0/],
     'dry-run': ['edit backup.db --disarm -o new.db', '--dry-run', /^file new\.db$/m],
   },

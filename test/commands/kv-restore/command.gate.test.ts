@@ -1,10 +1,19 @@
 import { test } from 'node:test';
 import { kvRestoreCommand } from '../../../src/commands/kv-restore/command.ts';
-import { flagEffectTests } from '../../support/flag-effects.ts';
+import { flagEffectTests, type SetUp } from '../../support/flag-effects.ts';
 import { connectionEffects, hostEffects, plantDisk } from '../../support/shared-effects.ts';
+import { serveAt } from '../../support/served.ts';
+import { join } from 'node:path';
+import { scratch } from '../../support/scratch.ts';
 
 const LINE = 'kv restore backup.db key1 --endpoints 127.0.0.1:0';
-const SERVED = 'commands/kv-restore/kv-restore.gate.test.ts';
+
+const serveEmpty: SetUp = async (_, t) => {
+  const removals: Array<() => void> = [];
+  const { server, endpoint } = await serveAt(join(scratch({ after: (run) => removals.push(run) }), 'data'));
+  t.after(() => server.stop(1000).finally(removals[0]));
+  return { place: endpoint };
+};
 
 const TESTS = flagEffectTests(
   kvRestoreCommand,
@@ -19,9 +28,14 @@ const TESTS = flagEffectTests(
     'preview-rev': [`${LINE} --if unchanged`, '--preview-rev 1', /needs --preview-rev/],
     'dry-run': [`${LINE} --if unchanged`, '--dry-run', /needs --preview-rev/],
     'wal-dir': ['kv restore data key1 --endpoints 127.0.0.1:0', '--wal-dir absent', /absent/],
-    prefix: SERVED,
-    leases: SERVED,
-    record: SERVED,
+    prefix: ['kv restore backup.db key --endpoints $PLACE', '--prefix', /^exit 0/, serveEmpty],
+    leases: ['kv restore backup.db leased1 --endpoints $PLACE', '--leases drop', /^exit 0/, serveEmpty],
+    record: [
+      'kv restore backup.db key1 --endpoints $PLACE',
+      '--record own.jsonl',
+      /^file own\.jsonl$/m,
+      serveEmpty,
+    ],
   },
   { prepare: plantDisk },
 );

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { mkdirSync, readdirSync } from 'node:fs';
+import { cpSync, mkdirSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, test, type TestContext } from 'node:test';
 import { memberInstallCommand } from '../../../src/commands/member/install-command.ts';
@@ -9,15 +9,18 @@ import { memberStopCommand } from '../../../src/commands/member/stop-command.ts'
 import { memberInstall, type MemberInstallOptions } from '../../../src/index.ts';
 import { runCommand } from '../../support/command.ts';
 import { fixture } from '../../support/fixtures.ts';
-import { flagEffectTests } from '../../support/flag-effects.ts';
+import { flagEffectTests, type SetUp } from '../../support/flag-effects.ts';
 import { needs } from '../../support/needs.ts';
 import { scratch } from '../../support/scratch.ts';
 import { hostEffects, plantDisk } from '../../support/shared-effects.ts';
+import { Readable } from 'node:stream';
+import { LocalMember } from '../../../src/commands/member/local-member.ts';
+import { ToolError } from '../../../src/errors.ts';
+import { put } from '../../store/apply/state-machine.ts';
+import { SimulatedMember } from '../../support/simulated-member.ts';
+import { podHost, stageCluster } from './staged-host.ts';
 
 const INSTALL = 'member install out/m3.6.etcd --data-dir volume';
-const WITH_ETCD = 'oracle/site-commands.ts';
-const OLD_DATA = 'doctor/rescue.gate.test.ts';
-const REPLACE = 'doctor/replace.gate.test.ts';
 
 /** Writes the restored directory `out/m3.6.etcd`, and the empty directory `volume`. */
 async function prepareInstall(directory: string): Promise<void> {
@@ -26,31 +29,104 @@ async function prepareInstall(directory: string): Promise<void> {
   await runCommand(['restore', fixture('snap/snap-3.6.db'), '--all-members', 'out'], { directory });
 }
 
-/** Only `install --data-dir` runs without a service. The four commands share the code that reads these flags. */
-const planEffects = (line: string) =>
-  ({
-    ...hostEffects(line),
-    peer: [`${line} --root disk`, '--peer http://127.0.0.1:0', /no peer is asked/],
-    timeout: WITH_ETCD,
-    yes: WITH_ETCD,
-    'dry-run': REPLACE,
-    deadline: 'hosts/scenarios/install.ts',
-  }) as const;
+/** Returns a set-up in which the commands see this recorded state. */
+const staged =
+  (state: string): SetUp =>
+  async (_, t) => {
+    const place = podHost(t);
+    await stageCluster(t, state);
+    return { place };
+  };
+
+/** Also ends the command where it sets its deadline, and shows that. */
+const showingDeadline =
+  (state: string): SetUp =>
+  (directory, t) => {
+    t.mock.method(LocalMember.prototype, 'setDeadline', (durationMs?: number) => {
+      throw new ToolError('member.deadline', `a deadline of ${durationMs} ms`);
+    });
+    return staged(state)(directory, t);
+  };
+
+/** Ends the command at its first look, and shows how long that would wait for each member. */
+const showingTimeout: SetUp = (_, t) => {
+  t.mock.method(LocalMember.prototype, 'look', function (this: LocalMember) {
+    throw new ToolError('member.deadline', `a timeout of ${this.timeoutMs} ms`);
+  });
+  return { place: podHost(t) };
+};
+
+/** Makes standard input a pipe, so that no command asks. */
+function withoutTerminal(directory: string, t: TestContext): void {
+  t.mock.getter(process, 'stdin', () => Readable.from([]));
+  plantDisk(directory);
+}
+
+const STOPPED = 'systemd-member-stopped';
+
+/** Returns the rows for the flags that the four commands share. */
+function planEffects(command: string) {
+  const line = `${command} --root $PLACE --timeout 10m`;
+  return {
+    ...hostEffects(command),
+    peer: [`${command} --root disk`, '--peer http://127.0.0.1:0', /no peer is asked/],
+    timeout: [line, '--timeout 7s', /a timeout of 7000 ms/, showingTimeout],
+    yes: [line, '--yes', /no terminal/, staged(STOPPED)],
+    'dry-run': [line, '--dry-run', /no terminal/, staged(STOPPED)],
+    deadline: [`${line} --yes`, '--deadline 7s', /a deadline of 7000 ms/, showingDeadline(STOPPED)],
+  } as const;
+}
+
+/** Ends `member replace` at its first look, and shows whether that was asked for a comparison. */
+const showingComparison: SetUp = (_, t) => {
+  // oxlint-disable-next-line typescript/unbound-method -- It is called with its own `this`.
+  const { look } = LocalMember.prototype;
+  t.mock.method(LocalMember.prototype, 'look', async function (this: LocalMember) {
+    const { facts } = await look.call(this);
+    throw new ToolError('member.deadline', `comparison: ${facts.isCompareAsked}`);
+  });
+  return { place: podHost(t) };
+};
+
+const REPLACE = 'member replace --root $PLACE --timeout 10m --dry-run';
 
 const TESTS = [
   ...flagEffectTests(
     memberStopCommand,
-    { ...planEffects('member stop'), restored: OLD_DATA },
-    { prepare: plantDisk },
+    {
+      ...planEffects('member stop'),
+      restored: ['member stop --root disk', '--restored absent', /absent has no record of a restore/],
+    },
+    { prepare: withoutTerminal },
   ),
-  ...flagEffectTests(memberStartCommand, planEffects('member start'), { prepare: plantDisk }),
+  ...flagEffectTests(memberStartCommand, planEffects('member start'), { prepare: withoutTerminal }),
   ...flagEffectTests(
     memberReplaceCommand,
-    { ...planEffects('member replace'), compare: REPLACE, 'copy-from': REPLACE, standby: REPLACE },
-    { prepare: plantDisk },
+    {
+      ...planEffects('member replace'),
+      compare: [REPLACE, '--compare', /comparison: true/, showingComparison],
+      'copy-from': [REPLACE, '--copy-from b', /^exit 0/, staged('diverged')],
+      standby: [REPLACE, '--standby', /give it a vote/, staged(STOPPED)],
+    },
+    { prepare: withoutTerminal },
   ),
 ];
 for (const [title, run] of TESTS) test(title, run);
+
+/** Adds the member `ahead`, and the restore `rescue`, which lacks its last write. */
+const addRescue: SetUp = async (directory, t) => {
+  const member = await SimulatedMember.start(t);
+  member.apply(put('a'));
+  await runCommand(['restore', await member.directory(), '--all-members', 'rescue'], { directory });
+  member.apply(put('later'));
+  cpSync(await member.directory(), join(directory, 'ahead'), { recursive: true });
+};
+
+const addLowRestore: SetUp = async (directory) => {
+  await runCommand('restore backup.db --all-members low --until 18 --bump-revision 0'.split(' '), {
+    directory,
+  });
+};
 
 describe('member install', needs('flock'), () => {
   const effects = {
@@ -62,9 +138,19 @@ describe('member install', needs('flock'), () => {
     deadline: [INSTALL, '--deadline 10m', /cannot be combined/],
     gone: [INSTALL, '--gone b', /cannot be combined/],
     'no-lock': ['member install out/m3.6.etcd', '--no-lock', /needs --data-dir/],
-    'accept-loss': OLD_DATA,
-    'allow-missing-keys': 'hosts/scenarios/lost-host.ts',
-    'allow-lower-revision': 'commands/member/install.gate.test.ts',
+    'accept-loss': [
+      'member install rescue/default.etcd --data-dir ahead --yes',
+      '--accept-loss',
+      /^exit 0/,
+      addRescue,
+    ],
+    'allow-missing-keys': [INSTALL, '--allow-missing-keys', /cannot be combined/],
+    'allow-lower-revision': [
+      'member install low/m3.6.etcd --data-dir data --yes',
+      '--allow-lower-revision',
+      /^exit 0/,
+      addLowRestore,
+    ],
   } as const;
   for (const [title, run] of flagEffectTests(memberInstallCommand, effects, { prepare: prepareInstall }))
     test(title, run);

@@ -2,6 +2,7 @@ import { test } from 'node:test';
 import { migrateCommand } from '../../../src/commands/migrate/command.ts';
 import { flagEffectTests } from '../../support/flag-effects.ts';
 import { addAwkwardInputs } from '../../support/awkward-inputs.ts';
+import { withoutFlock } from '../../support/shared-effects.ts';
 
 const TESTS = flagEffectTests(
   migrateCommand,
@@ -11,7 +12,7 @@ const TESTS = flagEffectTests(
     force: ['migrate data --to 3.5', '--force', /etcd 3\.5 will not start:/],
     'dry-run': ['migrate data --to 3.7', '--dry-run', /^would migrate/m],
     'fix-cluster-version': ['migrate data --to 3.5', '--fix-cluster-version', /^exit 0/],
-    'no-lock': 'base/fs/staging.test.ts',
+    'no-lock': ['migrate data --to 3.7', '--no-lock', /^exit 0/, withoutFlock],
   },
   { prepare: addAwkwardInputs },
 );

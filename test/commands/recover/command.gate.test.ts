@@ -4,11 +4,12 @@ import { test, type TestContext } from 'node:test';
 import { recoverCommand } from '../../../src/commands/recover/command.ts';
 import { encodeMember } from '../../../src/format/proto/member-json.ts';
 import { confChange, ENTRY_TYPE } from '../../../src/format/proto/raftpb.ts';
-import { flagEffectTests } from '../../support/flag-effects.ts';
+import { flagEffectTests, type SetUp } from '../../support/flag-effects.ts';
 import { addAwkwardInputs } from '../../support/awkward-inputs.ts';
 import { put } from '../../store/apply/state-machine.ts';
 import { MEMBER } from '../../store/database-builder.ts';
 import { SimulatedMember } from '../../support/simulated-member.ts';
+import { puts } from '../../support/workloads.ts';
 
 /** Also adds `tail`, one of two voters, whose only write is not known to be committed. */
 async function prepare(directory: string, t: TestContext): Promise<void> {
@@ -21,6 +22,19 @@ async function prepare(directory: string, t: TestContext): Promise<void> {
   cpSync(await member.directory(committed), join(directory, 'tail'), { recursive: true });
 }
 
+/** Adds the member `mixed`, whose WAL is of another cluster than its database. */
+const addMixedMember: SetUp = async (directory, t) => {
+  const [own, other] = [
+    await SimulatedMember.start(t),
+    await SimulatedMember.start(t, { ...MEMBER, id: 7n }),
+  ];
+  own.apply(...puts(5));
+  other.apply(put('other'), ...puts(30));
+  cpSync(await other.directory({ database: await own.commit() }), join(directory, 'mixed'), {
+    recursive: true,
+  });
+};
+
 const TESTS = flagEffectTests(
   recoverCommand,
   {
@@ -32,7 +46,7 @@ const TESTS = flagEffectTests(
     exclude: ['recover backups', '--exclude a.db', /a\.db is skipped/],
     newest: ['recover backups', '--newest 1', /inputs +\S+, \S+$/m],
     'wal-dir': ['recover split', '--wal-dir wal', /^CONSISTENT/m],
-    'ignore-cluster-id': 'recovery/member-state.gate.test.ts',
+    'ignore-cluster-id': ['recover mixed', '--ignore-cluster-id', /^exit 4/, addMixedMember],
     quiet: ['recover backup.db', '--quiet', /^CONSISTENT/m],
   },
   { prepare },

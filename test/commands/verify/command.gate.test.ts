@@ -4,9 +4,19 @@ import { test } from 'node:test';
 import { gzipSync } from 'node:zlib';
 import { verifyCommand } from '../../../src/commands/verify/command.ts';
 import { fixture } from '../../support/fixtures.ts';
-import { flagEffectTests } from '../../support/flag-effects.ts';
+import { flagEffectTests, type SetUp } from '../../support/flag-effects.ts';
+import { dialEffects } from '../../support/shared-effects.ts';
+import { Archive } from '../../../src/format/archive/archive.ts';
 
 const ONLINE = 'verify backup.db --endpoints https://127.0.0.1:0 --dial-timeout 50ms';
+
+/** Makes each archive seem to unpack to more than the GiB from which the ratio counts. */
+const countGibibyte: SetUp = (_, t) => {
+  const counting = t.mock.method(Archive.prototype, 'countBytes');
+  counting.mock.mockImplementationOnce(function (this: Archive) {
+    this.countBytes(2 ** 30 + 1);
+  });
+};
 
 const TESTS = flagEffectTests(
   verifyCommand,
@@ -22,16 +32,15 @@ const TESTS = flagEffectTests(
     'wal-dir': ['verify data', '--wal-dir absent', /^exit 0/],
     'encryption-config': ['verify backup.db --quick', '--encryption-config keys', /needs the layer history/],
     'max-size': ['verify backup.gz', '--max-size 1000', /^exit 0/],
-    'max-ratio': 'commands/verify/command.test.ts',
+    'max-ratio': ['verify backup.gz', '--max-ratio 2', /over 2 times as much/, countGibibyte],
     'max-entries': ['verify data.tar.gz', '--max-entries 1', /^exit 0/],
     endpoints: ['verify backup.db', '--endpoints 127.0.0.1:0 --dial-timeout 50ms', /^exit 0/],
     cacert: [ONLINE, '--cacert absent.pem', /absent\.pem/],
     cert: [`${ONLINE} --key backup.db`, '--cert absent.pem', /absent\.pem/],
     key: [`${ONLINE} --cert backup.db`, '--key absent.pem', /absent\.pem/],
-    'insecure-skip-tls-verify': 'oracle/tls-listeners.test.ts',
+    ...dialEffects('verify backup.db'),
     user: [ONLINE, '--user root', /^exit 2/],
     password: [`${ONLINE} --user root`, '--password secret', /^exit 2/],
-    'dial-timeout': 'oracle/ctl-admin.test.ts',
     quiet: ['verify backup.db', '--quiet', /GOOD/],
   },
   {

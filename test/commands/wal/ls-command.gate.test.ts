@@ -1,12 +1,12 @@
 import { test } from 'node:test';
 import { walLs, walLsCommand } from '../../../src/commands/wal/ls-command.ts';
 import { memberDir } from '../../support/fixtures.ts';
-import { flagEffectTests } from '../../support/flag-effects.ts';
+import { flagEffectTests, keepsAnswer } from '../../support/flag-effects.ts';
 import { assertSameJson } from '../../support/same-json.ts';
 
 const TESTS = flagEffectTests(walLsCommand, {
   'wal-dir': ['wal ls data', '--wal-dir missing', /^exit 0$/m],
-  quiet: 'contract/quiet.test.ts',
+  quiet: keepsAnswer('wal ls data'),
 });
 for (const [title, run] of TESTS) test(title, run);
 
