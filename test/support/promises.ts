@@ -14,7 +14,6 @@ import { gzipSync } from 'node:zlib';
 import { lockExclusive } from '../../src/base/fs/lock.ts';
 import { type CommandOptions, type CommandResult, runCommand } from './command.ts';
 import { memberDir, readFixture, unpacked } from './fixtures.ts';
-import { treeOf } from './member-copy.ts';
 import { NEEDS_LOCKS, needsLinux } from './needs.ts';
 import { scratch } from './scratch.ts';
 
@@ -113,10 +112,13 @@ export class Folder {
       ...options
     }: CommandOptions & { exitCode?: number; outputs?: string[] } = {},
   ): Promise<CommandResult> {
-    const readOthers = (): unknown =>
-      Object.entries(treeOf(this.root))
-        .filter(([name]) => !outputs.some((output) => `${name}/`.startsWith(`${output}/`)))
-        .sort(([a], [b]) => (a < b ? -1 : 1));
+    const isOutput = (name: string): boolean => outputs.some((output) => `${name}/`.startsWith(`${output}/`));
+    const readOthers = (): string[] =>
+      fs
+        .readdirSync(this.root, { recursive: true, encoding: 'utf8' })
+        .filter((name) => !isOutput(name))
+        .sort()
+        .map((name) => `${name} ${describeFile(this.path(name))}`);
     const before = readOthers();
     const result = await this.run(line, exitCode, options);
     assert.deepEqual(readOthers(), before, `${line} has changed or left files`);
@@ -148,6 +150,13 @@ export class Folder {
   setOwner(name: string, uid: number, gid: number): void {
     for (const path of listTree(this.path(name))) fs.chownSync(path, uid, gid);
   }
+}
+
+/** Returns the mode of a path, and for a file also its content and its time. */
+function describeFile(path: string): string {
+  const stats = fs.statSync(path, { bigint: true });
+  const mode = stats.mode.toString(8);
+  return stats.isFile() ? `${mode} ${hash('sha256', fs.readFileSync(path))} ${stats.mtimeNs}` : mode;
 }
 
 function listTree(path: string): string[] {
@@ -307,6 +316,12 @@ export async function assertDurable(folder: Folder, line: string): Promise<void>
     unsynced.add(fs.statSync(dirname(to)).ino);
   };
   let writeCount = 0;
+  const { copyFile } = fs.promises;
+  folder.t.mock.method(fs.promises, 'copyFile', async (from: string, to: string, mode?: number) => {
+    await copyFile(from, to, mode);
+    writeCount++;
+    unsynced.add(fs.statSync(to).ino);
+  });
   patchFs(folder.t, {
     writeSync(...parameters: Parameters<typeof fs.writeSync>) {
       writeCount++;

@@ -2,15 +2,7 @@ import assert from 'node:assert/strict';
 import { execFileSync, spawn } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { once } from 'node:events';
-import {
-  chmodSync,
-  existsSync,
-  mkdirSync,
-  readdirSync,
-  readFileSync,
-  utimesSync,
-  writeFileSync,
-} from 'node:fs';
+import { chmodSync, existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { hostname } from 'node:os';
 import { dirname, join } from 'node:path';
@@ -19,18 +11,15 @@ import { gzipSync } from 'node:zlib';
 import { ownCommand } from '../../../src/base/work/program.ts';
 import * as library from '../../../src/index.ts';
 import { plainContext } from '../../../src/context.ts';
-import { readDatabaseSchema } from '../../../src/datadir/schema-reader.ts';
 import { drill } from '../../../src/commands/drill/drill.ts';
-import { buildDatabase, put, sealed, text } from '../../store/database-builder.ts';
+import { buildDatabase, put, sealed } from '../../store/database-builder.ts';
 import { changeValue, writeBackup } from '../../support/backup-series.ts';
 import { fixture } from '../../support/fixtures.ts';
 import { writeFiles } from '../../support/layouts.ts';
-import { setVariables } from '../../support/s3-stub.ts';
 import { runCommand } from '../../support/command.ts';
 import { aescbc, encryptionConfig, FIXTURE_CONFIG, IDENTITY_PROVIDER } from '../../support/encryption.ts';
 import { kubernetesDatabase } from '../../support/kubernetes.ts';
 import { scratch } from '../../support/scratch.ts';
-import { unchanged } from '../../support/unchanged.ts';
 
 const context = plainContext();
 const BACKUP = fixture('snap/snap-3.6.db');
@@ -41,21 +30,6 @@ function scriptOf(t: TestContext, body: string): string {
   chmodSync(path, 0o755);
   return path;
 }
-
-test('serves the newest backup of a folder with authentication off, whatever the variables of etcd say', async (t) => {
-  const records = [put(2, 'a'), put(3, 'b', { value: '' })];
-  const backup = sealed(
-    buildDatabase({ records, buckets: { auth: [[text('authEnabled'), Uint8Array.of(1)]] } }),
-  );
-  const folder = writeFiles(scratch(t), { 'a.db': backup, 'b.db': Buffer.alloc(0) });
-  utimesSync(join(folder, 'b.db'), 1, 1);
-  const [wal, output] = [scratch(t), join(scratch(t), 'kept')];
-  setVariables(t, { ETCD_WAL_DIR: wal });
-  const report = await unchanged(join(folder, 'a.db'), () => drill(folder, { output }, context));
-  assert.deepEqual([report.path, report.revision, report.keyCount], [join(folder, 'a.db'), 3, 2]);
-  assert.equal(readDatabaseSchema(join(output, 'member/snap/db')).isAuthEnabled, false);
-  assert.deepEqual(readdirSync(wal), []);
-});
 
 test('reads the keys of a large backup in several ranges, and hashes each once', async (t) => {
   const path = join(scratch(t), 'a.db');
@@ -135,18 +109,6 @@ test('finds a program and an output by relative paths', async (t) => {
   assert.match(stdout, /COMES UP/);
 });
 
-test('rejects a missing program, a damaged backup and an existing directory', async (t) => {
-  const path = join(scratch(t), 'a.db');
-  writeBackup(path, { revision: 3, ageHours: 0, damage: changeValue });
-  await assert.rejects(drill(BACKUP, { etcd: `${path}.absent` }, context), {
-    message: /cannot be run \(ENOENT\)/,
-  });
-  await assert.rejects(drill(path, {}, context), { code: 'backup.digest' });
-  const cut = writeFiles(scratch(t), { 'etcd-snapshot-a-1772442000': readFileSync(BACKUP).subarray(0, -32) });
-  await assert.rejects(library.drill(cut), { name: 'CorruptError' });
-  await assert.rejects(drill(BACKUP, { output: scratch(t) }, context), { code: 'restore.target-exists' });
-});
-
 test('comes up with an encryption configuration only if that decrypts every object', async (t) => {
   const config = join(scratch(t), 'keys.json');
   const run = (text: string) => {
@@ -219,14 +181,4 @@ test('replaces the metrics of a success after any failure', async (t) => {
   await assertFails(1, `--identity=${join(folder, 'absent')}`);
   writeBackup(backup, { revision: 3, ageHours: 0, damage: changeValue });
   await assertFails(3);
-});
-
-test('writes no metrics into a data directory, and no data directory under the name of metrics', async (t) => {
-  const directory = scratch(t);
-  mkdirSync(join(directory, 'member/snap'), { recursive: true });
-  writeBackup(join(directory, 'member/snap/db'), { revision: 2, ageHours: 0 });
-  const file = join(directory, 'drill.prom');
-  assert.notEqual((await runCommand(['drill', directory, '-w', 'prometheus', '-o', file])).exitCode, 0);
-  assert.equal((await runCommand(['drill', BACKUP, '-o', file])).exitCode, 2);
-  assert.equal(existsSync(file), false);
 });

@@ -3,10 +3,10 @@ import assert from 'node:assert/strict';
 import { existsSync, mkdirSync, statSync, utimesSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { test } from 'node:test';
-import { openFile } from '../../../src/base/fs/source.ts';
+import { MemorySource, openFile } from '../../../src/base/fs/source.ts';
 import { encodeMetaPage, readMetas } from '../../../src/format/bolt/meta.ts';
 import { CLOCK_REVISION_MIN } from '../../../src/store/mvcc/newest-revision.ts';
-import { buildDatabase, deletion, put, sealed } from '../../store/database-builder.ts';
+import { buildDatabase, compactedAt, deletion, MEMBER, put, sealed } from '../../store/database-builder.ts';
 import { restoredMemberDir, VERSIONS } from '../../support/fixtures.ts';
 import { editRows } from '../../support/member-copy.ts';
 import { NEEDS_LOCKS, NEEDS_ROOT } from '../../support/needs.ts';
@@ -118,6 +118,38 @@ test('restore gives all members the same database, and a raised and compacted re
   }
   const readKeys = async (path: string): Promise<string> => (await folder.run(`kv ls ${path}`)).stdout;
   assert.equal(await readKeys(`${first}/snap/db`), await readKeys('backup.db'));
+});
+
+test('restore --preserve-layout gives each member the rows of a packed restore', async (t) => {
+  const folder = new Folder(t);
+  const same = '--initial-cluster-token same --bump-revision 100 --mark-compacted';
+  await folder.run(`restore backup.db --name a ${CLUSTER} ${same}`);
+  await assertDurable(folder, `restore ${ALL} ${same} --preserve-layout`);
+  const packed = folder.buckets('a.etcd/member/snap/db');
+  for (const name of ['a', 'b', 'c']) {
+    const database = `out/${name}.etcd/member/snap/db`;
+    assert.deepEqual(folder.buckets(database), packed);
+    assert.deepEqual([folder.mode(database), folder.read(database).length % PAGE], ['600', 0]);
+  }
+  await folder.run('verify out/c.etcd');
+});
+
+test('restore --preserve-layout leaves neither deleted values nor the old cluster in its copy', async (t) => {
+  const folder = new Folder(t);
+  const records = ['deleted secret', 'kept'].map((word, i) =>
+    put(i + 2, `k${i}`, { value: word.repeat(900) }),
+  );
+  const meta = compactedAt({ scheduled: 3, finished: 3 });
+  folder.write(DATABASE, buildDatabase({ records, buckets: { meta } }));
+  await editRows(folder.path('data'), 'key', { [Buffer.from(records[0]![0]).toString()]: undefined });
+  folder.write('backup.db', sealed(folder.read(DATABASE)));
+  await folder.run(`restore ${ALONE} --name a ${CLUSTER} --preserve-layout`);
+  const [input, output] = [folder.read('backup.db'), folder.read(RESULT)];
+  for (const trace of ['deleted secret', MEMBER.peerUrls[0]!])
+    assert.deepEqual([input.includes(trace), output.includes(trace)], [true, false], trace);
+  const [first, second] = readMetas(new MemorySource(output)).slots;
+  assert.equal(first.meta!.root, second.meta!.root);
+  assert.deepEqual(folder.buckets(RESULT)['key'], folder.buckets('backup.db')['key']);
 });
 
 test('restore leaves out the history below a raised revision, and keeps each live record', async (t) => {
@@ -277,6 +309,19 @@ function miswritten(text: string, line: string): Failure {
   return { when: `a disk that changes ${text} in ${line}`, line, exitCode: 3, code: '', prepare };
 }
 
+/** Returns the failure of a disk that changes a value in only one of the three databases. */
+function miscopied(number: number, flags: string): Failure {
+  let count = 0;
+  return {
+    when: `a disk that changes database ${number} of 3 ${flags}`,
+    line: `${ALL} ${flags}`.trim(),
+    exitCode: 3,
+    code: 'defrag.failed',
+    prepare: (folder) =>
+      onWrite(folder, (bytes) => (bytes.includes('val5') && ++count === number ? changeValue(bytes) : bytes)),
+  };
+}
+
 /** Makes the meta page name a leaf as the freelist. */
 function misplaceFreelist(folder: Folder): void {
   using source = openFile(folder.path('backup.db'));
@@ -295,7 +340,18 @@ failureTests('restore', [
   ...[...RECORD_DAMAGE, ...SCHEMA_DAMAGE].map(([what, code, change]) =>
     damaged(what, '', code, resealed(change)),
   ),
-  damaged('damage with --preserve-layout', '--preserve-layout', 'bolt.page.id', resealed(zeroing(5))),
+  ...[...RECORD_DAMAGE, ...SCHEMA_DAMAGE].map(([what, code, change]) =>
+    damaged(`${what} with --preserve-layout`, '--preserve-layout', code, resealed(change)),
+  ),
+  damaged(
+    'damage in a dry run of a copy',
+    '--preserve-layout --dry-run',
+    'bolt.page.id',
+    resealed(zeroing(5)),
+  ),
+  ...['', '--preserve-layout'].flatMap((flags) => [1, 2, 3].map((number) => miscopied(number, flags))),
+  miscopied(1, '--preserve-layout --skip-hash-check'),
+  miswritten('127.0.0.1:41102', `${ALONE} --name a ${CLUSTER} --preserve-layout`),
   {
     when: 'a wrong freelist with --preserve-layout',
     line: `${ALONE} --preserve-layout`,

@@ -1,3 +1,4 @@
+/** The promises of `diff`: it lists each difference, and no other. */
 import assert from 'node:assert/strict';
 import { copyFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

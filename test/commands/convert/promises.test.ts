@@ -1,3 +1,4 @@
+/** The promises of `convert`, on files of real etcd. */
 import assert from 'node:assert/strict';
 import {
   chownSync,

@@ -1,4 +1,4 @@
-// Tests `edit` on the fixtures. test/oracle/edit.gate.test.ts starts real servers from its results.
+/** The promises of `edit`. test/oracle/edit.gate.test.ts starts real servers from its results. */
 import assert from 'node:assert/strict';
 import {
   copyFileSync,
@@ -34,6 +34,7 @@ import { versionsIn } from '../../support/recovery-truth.ts';
 import { scratch } from '../../support/scratch.ts';
 import { type Request, SimulatedMember } from '../../support/simulated-member.ts';
 import { unchanged } from '../../support/unchanged.ts';
+import { NEEDS_LOCKS } from '../../support/needs.ts';
 
 const BACKUP = fixture('snap/snap-3.6.db');
 const LEASE = 0x6155a1fc06338611n;
@@ -333,7 +334,7 @@ describe('edit of a data directory', () => {
       await assert.rejects(edit({ file }, SHRINK), { code: 'v2store.custom-content', message: /leader/ });
   });
 
-  test('refuses to work in place, inside the directory, or while etcd runs', async (t) => {
+  test('refuses to work in place, inside the directory, or while etcd runs', NEEDS_LOCKS, async (t) => {
     const file = copyFixture(scratch(t), '3.6');
     const tree = treeOf(file);
     await assert.rejects(editDatabase(file, { changes: SHRINK }, plainContext()), { code: 'edit.in-place' });

@@ -1,3 +1,4 @@
+/** The promises of `snapshot save`. */
 import assert from 'node:assert/strict';
 import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -19,6 +20,18 @@ import { appendTo, copyFixture, editRows, treeOf } from '../../support/member-co
 import { scratch } from '../../support/scratch.ts';
 import { SimulatedMember, walPath } from '../../support/simulated-member.ts';
 import { puts } from '../../support/workloads.ts';
+import { NEEDS_LOCKS } from '../../support/needs.ts';
+import {
+  assertDurable,
+  changeValue,
+  corruptWrites,
+  dumpedBuckets,
+  failureTests,
+  Folder,
+  userData,
+} from '../../support/promises.ts';
+import { sendBackup, type Sent, startSnapshotServer } from '../../support/snapshot-server.ts';
+import { runCommand } from '../../support/command.ts';
 
 type Scope = Parameters<typeof scratch>[0];
 const context = plainContext();
@@ -116,7 +129,7 @@ test('a directory that cannot be restored leaves nothing behind', async (t) => {
   assert.deepEqual(readdirSync(folder), ['data']);
 });
 
-test('rejects a running member, a file, a missing WAL and an existing output', async (t) => {
+test('rejects a running member, a file, a missing WAL and an existing output', NEEDS_LOCKS, async (t) => {
   const { folder, dataDir, output } = given(t);
   const database = join(dataDir, 'member', 'snap', 'db');
   const lock = await lockExclusive(database, { timeoutMs: 1000 });
@@ -202,3 +215,53 @@ test('names --accept-loss for a directory without a database and with a damaged 
     hint: '--accept-loss saves what is left',
   });
 });
+
+test('save keeps every row of a member, and syncs its result', async (t) => {
+  const folder = new Folder(t);
+  await assertDurable(folder, 'save data -o new.db');
+  assert.deepEqual(userData(folder.buckets('new.db')), userData(dumpedBuckets()));
+  folder.assertSealed('new.db');
+});
+
+failureTests('save', [
+  {
+    when: 'a disk that stores other bytes',
+    line: 'data -o new.db',
+    exitCode: 3,
+    code: '',
+    prepare: (folder) => corruptWrites(folder, 'val5'),
+  },
+]);
+
+/** Starts a server that sends `backup.db`, and returns the command line that saves it. */
+async function serve(folder: Folder, change = (sent: Sent): Sent => sent): Promise<string> {
+  const bytes = folder.read('backup.db');
+  const sent = change({ database: bytes.subarray(0, -32), digest: bytes.subarray(-32) });
+  const { server, endpoint } = await startSnapshotServer((stream) => sendBackup(stream, sent));
+  folder.t.after(() => server.close(0));
+  return `save -o new.db --endpoints ${endpoint} --dial-timeout 10m --json`;
+}
+
+test('save stores the bytes that a server sends', async (t) => {
+  const folder = new Folder(t);
+  await folder.runKeeping(await serve(folder), { outputs: ['new.db'] });
+  assert.ok(folder.read('new.db').equals(folder.read('backup.db')));
+});
+
+const BAD_STREAMS: ReadonlyArray<[what: string, code: string, change: (sent: Sent) => Sent]> = [
+  ['ends early', 'backup.short', (sent) => ({ ...sent, endsAt: 8192 })],
+  ['lacks its SHA-256', 'backup.digest-missing', ({ database }) => ({ database })],
+  [
+    'has a changed value',
+    'backup.digest',
+    (sent) => ({ ...sent, database: changeValue(Buffer.from(sent.database)) }),
+  ],
+];
+
+for (const [what, code, change] of BAD_STREAMS)
+  test(`save stores nothing of a stream that ${what}`, async (t) => {
+    const folder = new Folder(t);
+    const { stdout } = await runCommand((await serve(folder, change)).split(' '), { directory: folder.root });
+    assert.ok(stdout.includes(`"code":"${code}"`), stdout);
+    assert.deepEqual(folder.list(), ['backup.db', 'data']);
+  });

@@ -1,4 +1,4 @@
-/** Tests the commands that read a folder of backups as its newest backup. */
+/** The promises of the commands that read a folder of backups as its newest backup. */
 import assert from 'node:assert/strict';
 import { mkdirSync, utimesSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
@@ -7,6 +7,8 @@ import { gzipSync } from 'node:zlib';
 import { buildDatabase, put } from '../store/database-builder.ts';
 import { type CommandResult, runCommand } from '../support/command.ts';
 import { scratch } from '../support/scratch.ts';
+import { backupName } from '../support/backup-names.ts';
+import { type BackupName } from '../../src/input/backup-name.ts';
 
 const OLD = buildDatabase({ records: [put(2, 'old')] });
 const NEW = buildDatabase({ records: [put(2, 'old'), put(3, 'new')] });
@@ -38,7 +40,7 @@ test('a command that shows keys reads the newest backup, and names it once', asy
 
 test('other commands refuse the folder', async (t) => {
   const run = prepare(t, { 'z.db': OLD, 'a.db': NEW });
-  for (const line of ['status b', 'restore b --dry-run', 'kv restore b old --endpoints 127.0.0.1:1 --json']) {
+  for (const line of ['status b', 'restore b --dry-run', 'kv restore b old --endpoints 127.0.0.1:0 --json']) {
     const { exitCode, stdout, stderr } = await run(line);
     assert.notEqual(exitCode, 0);
     assert.match(stdout + stderr, /is a directory with 2 backups|kind\.unknown/, line);
@@ -70,3 +72,26 @@ test('refuses a folder of gardener, and names the later deltas below its parent'
   assert.match((await run('kv ls b/v2')).stderr, /is a folder of gardener/);
   assert.match((await run('kv ls b')).stderr, /reading .*lacks the writes of 1 later delta/);
 });
+
+const named = (day: number, over: Partial<BackupName> = {}): string =>
+  backupName({ timeMs: Date.UTC(2020, 0, day), ...over });
+
+test('the time in a name decides, and not that of the file', async (t) => {
+  const run = prepare(t, { [named(2)]: gzipSync(NEW), [named(1)]: gzipSync(OLD) });
+  const { stdout, stderr } = await run('kv ls b');
+  assert.match(stdout, /new/);
+  assert.doesNotMatch(stderr, /may/);
+});
+
+for (const [what, names, doubt] of [
+  ['a lower revision', [named(1, { revision: 3 }), named(2)], /revision fell from 3 to 2/],
+  ['less than half of the keys', [named(1, { keyCount: 3 }), named(2)], /key count fell from 3 to 1/],
+  ['a fall before it', [named(1, { revision: 3 }), named(2), named(3, { revision: 9 })], /revision fell/],
+  ['another job', [named(1, { revision: 3, source: 'other' }), named(2)], /two clusters have the same id/],
+  ['another cluster', [named(1, { revision: 3, clusterId: 8n }), named(2)], /cluster id changed/],
+  ['a failed check', [named(1), named(2, { mark: 'damaged' })], /may not be a good backup/],
+] as const)
+  test(`doubts the newest backup for ${what}`, async (t) => {
+    const run = prepare(t, Object.fromEntries(names.map((name) => [name, gzipSync(NEW)])));
+    assert.match((await run('kv ls b')).stderr, doubt);
+  });

@@ -1,4 +1,4 @@
-/** Tests the guards, the final read and the exit codes of `kv restore` against our own server. */
+/** The promises of `kv restore`: its guards, its final read and its exit codes, against our own server. */
 import assert from 'node:assert/strict';
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -9,12 +9,14 @@ import { plainContext } from '../../../src/context.ts';
 import { kvRestore } from '../../../src/commands/kv-restore/kv-restore.ts';
 import type { KvRestoreOptions, KvRestoreResult } from '../../../src/commands/kv-restore/types.ts';
 import { runProgram } from '../../cli/program.ts';
-import { buildDatabase, put } from '../../store/database-builder.ts';
+import { buildDatabase, put, sealed } from '../../store/database-builder.ts';
 import { type CommandResult, runCommand } from '../../support/command.ts';
 import { fixture, unpacked } from '../../support/fixtures.ts';
 import { runPrinted } from '../../support/printed-command.ts';
 import { scratch } from '../../support/scratch.ts';
 import { flagsAt, serveInChild } from '../../support/served.ts';
+import { HANG_MS } from '../../support/tier.ts';
+import { changeValue } from '../../support/backup-series.ts';
 
 const REQUEST_BYTES_MAX = 20_000;
 const folder = scratch({ after });
@@ -23,7 +25,7 @@ let endpoint: string;
 let client: Client;
 
 before(async () => {
-  const flags = flagsAt(join(folder, 'data'), `--max-request-bytes=${REQUEST_BYTES_MAX}`);
+  const flags = flagsAt(join(folder, 'data'), '--no-lock', `--max-request-bytes=${REQUEST_BYTES_MAX}`);
   ({ endpoint } = await serveInChild({ after: (stop) => stops.push(stop) }, flags));
   client = new Client({ endpoints: [endpoint] });
 });
@@ -81,7 +83,7 @@ class Keys {
 
   /** Restores in this process. `afterBatch` runs after each batch of writes, and so before the final read. */
   restore(over: Partial<KvRestoreOptions> = {}, afterBatch = (): void => {}): Promise<KvRestoreResult> {
-    const options = { prefix: true, endpoints: [endpoint], record: this.record };
+    const options = { prefix: true, endpoints: [endpoint], record: this.record, dialTimeout: HANG_MS };
     const context = plainContext({
       progress: (label) => (label === 'restoring keys' ? afterBatch : () => {}),
     });
@@ -101,7 +103,20 @@ function ctl(...words: string[]): void {
     '--endpoints',
     endpoint,
     '--command-timeout=10m',
+    '--dial-timeout=10m',
     ...words,
+  ]);
+  assert.equal(exitCode, 0, stderr);
+}
+
+async function administer(line: string): Promise<void> {
+  const { exitCode, stderr } = await runCommand([
+    'ctl',
+    '--endpoints',
+    endpoint,
+    '--command-timeout=10m',
+    '--dial-timeout=10m',
+    ...line.split(' '),
   ]);
   assert.equal(exitCode, 0, stderr);
 }
@@ -302,8 +317,8 @@ test('restores without that count if the user may not read the whole prefix', as
     'user grant-role app app',
     'auth enable',
   ])
-    ctl(...line.split(' '));
-  t.after(() => ctl('--user=root:pw', 'auth', 'disable'));
+    await administer(line);
+  t.after(() => administer('--user=root:pw auth disable'));
   const { extraCount, complete } = await keys.restore({ user: 'app:pw' });
   assert.deepEqual([extraCount, complete], [null, true]);
 });
@@ -321,4 +336,46 @@ test('skips and names the keys of locks and elections, and restores other keys w
   const { warnings, skipCount, writtenCount } = await keys.restore({ if: 'any', leases: 'recreate' });
   assert.deepEqual([skipCount, writtenCount], [2, 0]);
   assert.match(warnings.join(), /job\/1f" is skipped.*leader\/-2" is skipped/);
+});
+
+test('does not overwrite a key that a client creates between the plan and the write', async () => {
+  const keys = new Keys({ a: 'backup', raced: 'backup' });
+  const report = await keys.restore({ onPreview: () => ctl('put', `${keys.prefix}raced`, 'later') });
+  assert.deepEqual([report.complete, missesOf(report)], [false, ['raced conflict']]);
+  assert.deepEqual(await keys.live(), { a: 'backup', raced: 'later' });
+});
+
+test('writes nothing in a dry run, and the values of --rev otherwise', async () => {
+  const keys = new Keys({ early: 'backup', late: 'backup' });
+  await keys.restore({ dryRun: true });
+  assert.deepEqual([await keys.live(), existsSync(keys.record)], [{}, false]);
+  await keys.restore({ rev: 2 });
+  assert.deepEqual(await keys.live(), { early: 'backup' });
+});
+
+test('writes nothing from a backup with a wrong SHA-256, or from one that is cut off', async () => {
+  const keys = new Keys({ a: 'payload' });
+  const backup = Buffer.from(sealed(readFileSync(keys.backup)));
+  for (const damaged of [changeValue(Buffer.from(backup)), backup.subarray(0, -5000)]) {
+    writeFileSync(keys.backup, damaged);
+    assert.equal((await keys.run()).exitCode, 3);
+  }
+  assert.deepEqual(await keys.live(), {});
+});
+
+test('writes no key with a lease without --leases', async () => {
+  const keys = new Keys({});
+  writeFileSync(keys.backup, buildDatabase({ records: [put(2, `${keys.prefix}a`, { lease: 5n })] }));
+  await assert.rejects(keys.restore(), { code: 'usage', hint: /--leases/ });
+  assert.deepEqual(await keys.live(), {});
+});
+
+test('does not take another file for its record', async () => {
+  const keys = new Keys({ a: 'backup' });
+  for (const content of ['no line', 'text\n', '{"other":1}\n']) {
+    writeFileSync(keys.record, content);
+    await assert.rejects(keys.restore(), { code: 'kv.record' });
+    assert.equal(readFileSync(keys.record, 'utf8'), content);
+  }
+  assert.deepEqual(await keys.live(), {});
 });

@@ -1,3 +1,4 @@
+/** The promises of `compare`: its ranking, and what it calls equal. */
 import assert from 'node:assert/strict';
 import { copyFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
@@ -20,6 +21,7 @@ import { databasePath, SimulatedMember } from '../../support/simulated-member.ts
 import { plainText, unwrapped } from '../../support/text.ts';
 import { unchanged } from '../../support/unchanged.ts';
 import { compact, puts } from '../../support/workloads.ts';
+import { NEEDS_LOCKS } from '../../support/needs.ts';
 
 const folder = scratch({ after });
 
@@ -290,7 +292,7 @@ test('tells a recreated member from the backup of its predecessor after a compac
   assert.deepEqual([isForked, completeness?.isComplete], [true, false]);
 });
 
-test('does not promise every acknowledged write while a member runs', async (t) => {
+test('does not promise every acknowledged write while a member runs', NEEDS_LOCKS, async (t) => {
   const dataDir = await (await SimulatedMember.start(t)).directory();
   assert.equal((await compare([dataDir])).completeness?.isComplete, true);
   const lock = await lockExclusive(databasePath(dataDir), { timeoutMs: 10_000 });

@@ -1,4 +1,4 @@
-/** Bundles of stopped members and backups are reproducible, contain the input's files, and are created atomically. */
+/** The promises of `bundle`: a bundle is reproducible, has the files of its input, and appears atomically. */
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
@@ -33,14 +33,15 @@ import { verifySnapshot } from '../../../src/check/verify-input.ts';
 import { tarGz, untarGz } from '../../support/bundles.ts';
 import { NEVER_MS } from '../../support/fake-time.ts';
 import { type DiskCall, type Fault, faultyDisk, hastyDisk } from '../../support/faulty-disk.ts';
-import { fixture, VERSIONS } from '../../support/fixtures.ts';
+import { fixture, memberDir, VERSIONS } from '../../support/fixtures.ts';
 import { appendTo, treeOf } from '../../support/member-copy.ts';
 import { openAt, putKeys, takeSnapshot } from '../../support/opened-member.ts';
 import { scratch } from '../../support/scratch.ts';
 import { sendBackup, startSnapshotServer } from '../../support/snapshot-server.ts';
+import { needs, NEEDS_LOCKS } from '../../support/needs.ts';
+import { readStart } from '../../support/promises.ts';
 
-/** Covers all records of the segment and some zeros. */
-const LOG_SIZE = 1 << 16;
+const NEEDS_TAR = needs('tar', 'gzip');
 
 const hasty = (over: Partial<Context> = {}): Context => plainContext({ disk: hastyDisk(), ...over });
 
@@ -63,12 +64,8 @@ function smallMember(folder: string, version: (typeof VERSIONS)[number]): string
   const backup = readFileSync(fixture(`snap/snap-${version}.db`));
   writeFileSync(join(dataDir, 'member', 'snap', 'db'), backup.subarray(0, -32));
   const segment = '0000000000000000-0000000000000000.wal';
-  const archive = fixture(`datadir/datadir-${version}.tar.gz`);
-  const path = join(dataDir, 'member', 'wal', segment);
-  const inner = `d${version}/member/wal/${segment}`;
-  execFileSync('sh', ['-c', `tar -xzOf '${archive}' ${inner} | head -c ${LOG_SIZE} > '${path}'`], {
-    stdio: ['ignore', 'inherit', 'ignore'],
-  });
+  const log = readStart(join(memberDir(version), 'wal', segment));
+  writeFileSync(join(dataDir, 'member', 'wal', segment), log);
   return dataDir;
 }
 
@@ -98,7 +95,7 @@ function unpack(path: string, folder: string): { manifest: Manifest; files: Map<
 }
 
 for (const version of VERSIONS) {
-  test(`bundles a member of etcd ${version} unchanged and reproducibly`, async (t) => {
+  test(`bundles a member of etcd ${version} unchanged and reproducibly`, NEEDS_TAR, async (t) => {
     const folder = scratch(t);
     const dataDir = smallMember(folder, version);
     writeFileSync(join(dataDir, 'member', 'snap', 'tmp123'), 'left behind');
@@ -131,25 +128,29 @@ for (const version of VERSIONS) {
     );
   });
 
-  test(`bundles a backup of etcd ${version} with its SHA-256, and a database as member/snap/db`, async (t) => {
-    const folder = scratch(t);
-    const backup = fixture(`snap/snap-${version}.db`);
-    await bundle(backup, join(folder, 'backup.tar'), { container: 'tar' });
-    const one = unpack(join(folder, 'backup.tar'), folder);
-    assert.deepEqual([one.manifest.kind, [...one.files.keys()]], ['backup', ['snapshot.db']]);
-    assert.ok(one.files.get('snapshot.db')!.equals(readFileSync(backup)));
+  test(
+    `bundles a backup of etcd ${version} with its SHA-256, and a database as member/snap/db`,
+    NEEDS_TAR,
+    async (t) => {
+      const folder = scratch(t);
+      const backup = fixture(`snap/snap-${version}.db`);
+      await bundle(backup, join(folder, 'backup.tar'), { container: 'tar' });
+      const one = unpack(join(folder, 'backup.tar'), folder);
+      assert.deepEqual([one.manifest.kind, [...one.files.keys()]], ['backup', ['snapshot.db']]);
+      assert.ok(one.files.get('snapshot.db')!.equals(readFileSync(backup)));
 
-    const database = join(folder, 'db');
-    writeFileSync(database, readFileSync(backup).subarray(0, -32));
-    await bundle(database, join(folder, 'database.tar.gz'));
-    const two = unpack(join(folder, 'database.tar.gz'), folder);
-    assert.deepEqual([two.manifest.kind, [...two.files.keys()]], ['database', ['member/snap/db']]);
-    await bundle(database, join(folder, 'x.db.gz'), { container: 'db.gz' });
-    assert.ok(gunzipSync(readFileSync(join(folder, 'x.db.gz'))).equals(readFileSync(database)));
-  });
+      const database = join(folder, 'db');
+      writeFileSync(database, readFileSync(backup).subarray(0, -32));
+      await bundle(database, join(folder, 'database.tar.gz'));
+      const two = unpack(join(folder, 'database.tar.gz'), folder);
+      assert.deepEqual([two.manifest.kind, [...two.files.keys()]], ['database', ['member/snap/db']]);
+      await bundle(database, join(folder, 'x.db.gz'), { container: 'db.gz' });
+      assert.ok(gunzipSync(readFileSync(join(folder, 'x.db.gz'))).equals(readFileSync(database)));
+    },
+  );
 }
 
-test('includes only the last snapshot and the WAL after it', async (t) => {
+test('includes only the last snapshot and the WAL after it', NEEDS_TAR, async (t) => {
   const folder = scratch(t);
   const dataDir = join(folder, 'data');
   const member = await openAt(dataDir, { segmentBytes: 1 << 14, disk: hastyDisk() });
@@ -247,7 +248,7 @@ test('creates the same bundle from loose files as from their directory', async (
   await assert.rejects(bundle('', output, { paths: [segment, segment] }), { message: /cannot both be/ });
 });
 
-test('rejects a damaged input, or records the damage in the manifest', async (t) => {
+test('rejects a damaged input, or records the damage in the manifest', NEEDS_TAR, async (t) => {
   const folder = scratch(t);
   const output = join(folder, 'x.tar.gz');
   const backup = readFileSync(fixture('snap/snap-3.6.db'));
@@ -292,7 +293,7 @@ test('fails if the input changes while it is bundled', async (t) => {
   assert.ok(isTouched);
 });
 
-test('rejects a running member and suggests --endpoints', async (t) => {
+test('rejects a running member and suggests --endpoints', NEEDS_LOCKS, async (t) => {
   const folder = scratch(t);
   const dataDir = smallMember(folder, '3.6');
   const lock = await lockExclusive(join(dataDir, 'member', 'snap', 'db'), { timeoutMs: 1000 });

@@ -1,3 +1,4 @@
+/** The promises of `k8s extract`. `diff.test.ts` has those of `k8s diff --revert`. */
 import assert from 'node:assert/strict';
 import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -20,6 +21,7 @@ import {
   writeKubeBackup,
 } from '../../support/kubernetes.ts';
 import { scratch } from '../../support/scratch.ts';
+import { Folder } from '../../support/promises.ts';
 
 const folder = scratch({ after });
 let count = 0;
@@ -263,4 +265,11 @@ test('is partial if the newer input is damaged, because its keys can look missin
     (await extract(backupWith([['secrets/a/b', ['Secret']]]), { missingFrom })).verdict,
     'partial',
   );
+});
+
+test('writes into no directory that has files', async (t) => {
+  const own = new Folder(t);
+  own.write('k8s.db', readFileSync(kubernetesDatabase('k8s-small')));
+  own.write('out/file', 'foreign');
+  await own.runKeeping('k8s extract k8s.db -n shop -o out', { exitCode: 4 });
 });
