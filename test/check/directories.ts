@@ -4,18 +4,14 @@ import {
   closeSync,
   ftruncateSync,
   mkdirSync,
-  mkdtempSync,
   openSync,
   readdirSync,
   readFileSync,
-  rmSync,
   statSync,
   writeFileSync,
   writeSync,
 } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { gunzipSync } from 'node:zlib';
 import { realDisk } from '../../src/base/fs/disk.ts';
 import { crc32c } from '../../src/base/hash/crc32c.ts';
 import type { VerifyReport } from '../../src/check/report.ts';
@@ -27,56 +23,21 @@ import { formatSegmentName } from '../../src/format/wal/name.ts';
 import { SegmentWriter } from '../../src/format/wal/writer.ts';
 import { encodeIndex } from '../../src/store/schema/rows.ts';
 import { buildDatabase, type DatabaseSpec, MEMBER, metaRows, put, text } from '../store/database-builder.ts';
-import { readFixture } from '../support/fixtures.ts';
+import { type Length, unpacked } from '../support/fixtures.ts';
 import { scratch } from '../support/scratch.ts';
 
-const BLOCK = 512;
 const CHUNK = 1 << 16;
 const ZEROS = Buffer.alloc(CHUNK);
 
-let root: string | undefined;
-const unpacked = new Map<string, string>();
-
-/**
- * Unpacks a `.tar.gz` or `.gz` fixture once per process, and returns the path of its content. Tests must not write
- * there.
- */
-export function unpackSparsely(path: string): string {
-  const known = unpacked.get(path);
-  if (known !== undefined) return known;
-  if (root === undefined) {
-    const made = mkdtempSync(join(tmpdir(), 'etcdkit-sparse-'));
-    root = made;
-    process.on('exit', () => rmSync(made, { recursive: true, force: true }));
-  }
-  const target = mkdtempSync(join(root, 'x'));
-  const content = gunzipSync(readFixture(path));
-  if (path.endsWith('.tar.gz')) untar(content, target);
-  else writeFileSync(join(target, path.split('/').at(-1)!.replace(/\.gz$/, '')), content);
-  const made = join(target, readdirSync(target)[0]!);
-  unpacked.set(path, made);
-  return made;
+/** Unpacks a `.tar.gz` or `.gz` fixture as {@link unpacked} does, and returns the path of its only entry. */
+export function unpackSparsely(path: string, length?: Length): string {
+  const folder = unpacked(path, '', length);
+  return join(folder, readdirSync(folder)[0]!);
 }
 
 /** Returns the member directory of the fixture that an etcd version wrote. */
-export function memberOf(version: string): string {
-  return join(unpackSparsely(`datadir/datadir-${version}.tar.gz`), 'member');
-}
-
-/** Supports only what the fixtures contain: files and directories with names of up to 100 characters. */
-function untar(archive: Buffer, target: string): void {
-  for (let at = 0; archive[at];) {
-    const field = (start: number, size: number): string =>
-      archive.toString('latin1', at + start, at + start + size).replace(/\0.*$/s, '');
-    const path = join(target, field(0, 100));
-    const mode = Number.parseInt(field(100, 8), 8);
-    const size = Number.parseInt(field(124, 12), 8);
-    const type = field(156, 1);
-    assert.ok(type === '0' || type === '5', `entry of type ${type}`);
-    if (type === '5') mkdirSync(path, { mode });
-    else writeSparsely(path, archive.subarray(at + BLOCK, at + BLOCK + size), mode);
-    at += BLOCK + Math.ceil(size / BLOCK) * BLOCK;
-  }
+export function memberOf(version: string, length?: Length): string {
+  return join(unpackSparsely(`datadir/datadir-${version}.tar.gz`, length), 'member');
 }
 
 export function writeSparsely(path: string, content: Buffer, mode = 0o600): void {

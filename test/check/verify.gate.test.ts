@@ -48,7 +48,7 @@ function assertSums(report: VerifyReport, totalBytes: number): void {
 describe('files and directories that real etcd wrote', () => {
   for (const { path, kind, notes } of SOUND_INPUTS) {
     test(`${path}: ${notes.length === 0 ? 'GOOD' : 'GOOD with notes'}`, async () => {
-      const input = path.endsWith('.gz') ? unpackSparsely(path) : fixture(path);
+      const input = path.endsWith('.gz') ? unpackSparsely(path, 'whole') : fixture(path);
       const report = await unchangedTree(input, () => verify(input));
       assert.deepEqual(codes(report), notes, report.findings.map(({ message }) => message).join('\n'));
       assert.ok(report.findings.every(({ severity }) => severity === 'note'));

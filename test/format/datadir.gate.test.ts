@@ -11,7 +11,7 @@ const SEGMENT = '0000000000000000-0000000000000000.wal';
 
 for (const version of VERSIONS) {
   test(`lists a data directory of ${version} and its member directory`, () => {
-    const member = memberDir(version);
+    const member = memberDir(version, 'whole');
     const whole = listDataDir(dirname(member));
     assert.deepEqual(
       [whole.shape, whole.memberPath, whole.snapPath, whole.walPath, whole.databasePath],

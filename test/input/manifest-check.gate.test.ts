@@ -38,9 +38,9 @@ test('reports the same for an archive as for the directory in it', async () => {
   const archive = fixture('datadir/datadir-3.6.tar.gz');
   for (const layers of [undefined, SOME_LAYERS]) {
     const report = await unchanged(archive, () => verifySnapshot(archive, { layers }, context));
-    const directory = await verify(unpacked('datadir/datadir-3.6.tar.gz', 'd3.6'), { layers });
+    const directory = await verify(unpacked('datadir/datadir-3.6.tar.gz', 'd3.6', 'whole'), { layers });
     assert.equal(report.verdict, 'GOOD');
-    const roots = [archive, unpacked('datadir/datadir-3.6.tar.gz', 'd3.6')];
+    const roots = [archive, unpacked('datadir/datadir-3.6.tar.gz', 'd3.6', 'whole')];
     assert.deepEqual(saying(report, roots), saying(directory, roots));
   }
 });

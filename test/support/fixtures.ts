@@ -18,6 +18,7 @@ import { basename, dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { deserialize } from 'node:v8';
 import { gunzipSync } from 'node:zlib';
+import { isFull } from './tier.ts';
 import type { ArchiveEntry } from './unpack.ts';
 
 const ROOT = fileURLToPath(new URL('../../../fixtures/', import.meta.url));
@@ -37,22 +38,31 @@ export function readFixture(path: string): Buffer {
   return readFileSync(fixture(path));
 }
 
+/** The zeros that remain of a preallocation. */
+const SPARE_BYTES = 64 << 10;
+
+/** `whole` keeps the size of each file. `short` cuts off most of the zeros that etcd has preallocated. */
+export type Length = 'whole' | 'short';
+
 let unpackedRoot: string | undefined;
 
-/** Unpacks an archive once per process and returns the directory. Tests must not write to it. */
-export function unpacked(archive: string, inner = ''): string {
+/**
+ * Unpacks an archive once per process and returns the directory. Tests must not write to it. The files are short except
+ * in `test:full`, because reading and copying 80 MB of zeros takes longer than most tests.
+ */
+export function unpacked(archive: string, inner = '', length: Length = isFull ? 'whole' : 'short'): string {
   if (unpackedRoot === undefined) {
     const root = mkdtempSync(join(tmpdir(), 'etcdkit-fixtures-'));
     unpackedRoot = root;
     process.on('exit', () => rmSync(root, { recursive: true, force: true }));
   }
-  const target = join(unpackedRoot, basename(archive));
-  if (!existsSync(target)) unpackInto(archive, target);
+  const target = join(unpackedRoot, length, basename(archive));
+  if (!existsSync(target)) unpackInto(archive, target, length);
   return join(target, inner);
 }
 
 /** Unpacks a `.gz` or a `.tar.gz` into a directory. Preallocated zeros become holes. */
-export function unpackInto(archive: string, target: string): void {
+export function unpackInto(archive: string, target: string, length: Length = 'whole'): void {
   mkdirSync(target, { recursive: true });
   if (!archive.endsWith('.tar.gz'))
     return writeFileSync(join(target, basename(archive, '.gz')), gunzipSync(readFixture(archive)));
@@ -61,7 +71,10 @@ export function unpackInto(archive: string, target: string): void {
     mkdirSync(header.type === 'directory' ? path : dirname(path), { recursive: true });
     if (header.type === 'file') {
       writeFileSync(path, content);
-      truncateSync(path, header.size);
+      truncateSync(
+        path,
+        length === 'whole' ? header.size : Math.min(header.size, content.length + SPARE_BYTES),
+      );
       utimesSync(path, header.mtime, header.mtime);
     }
     chmodSync(path, header.mode);
@@ -84,8 +97,8 @@ function entriesOf(archive: string): ArchiveEntry[] {
 }
 
 /** Returns the member directory written by the given etcd version. */
-export function memberDir(version: (typeof VERSIONS)[number]): string {
-  return unpacked(`datadir/datadir-${version}.tar.gz`, `d${version}/member`);
+export function memberDir(version: (typeof VERSIONS)[number], length?: Length): string {
+  return unpacked(`datadir/datadir-${version}.tar.gz`, `d${version}/member`, length);
 }
 
 /** Results of `etcdutl snapshot restore`: the archive, the directory in it, and whether zeros are written. */
@@ -100,5 +113,5 @@ export const RESTORED = [
 ] as const;
 
 export function restoredMemberDir({ archive, inner }: { archive: string; inner: string }): string {
-  return unpacked(`restore/${archive}.tar.gz`, `${inner}/member`);
+  return unpacked(`restore/${archive}.tar.gz`, `${inner}/member`, 'whole');
 }

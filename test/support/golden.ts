@@ -136,7 +136,7 @@ export async function runGolden(script: string, calls: GoldenCall[] = []): Promi
     writeFileSync(join(scratch, 'exits'), '');
     const isLiteral = isFull || NEEDS_PROCESSES.test(script);
     const quick = (): string =>
-      script.replace(UNPACKING, (_, path: string) => `cp -a '${unpacked(path)}/.' .`);
+      script.replace(UNPACKING, (_, path: string) => `cp -a '${unpacked(path, '', 'whole')}/.' .`);
     const result = await (isLiteral
       ? runScript(script, scratch, 'real', calls)
       : runScript(quick(), scratch, 'bin', calls));

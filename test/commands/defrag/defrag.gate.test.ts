@@ -44,7 +44,10 @@ function fileOf(t: Scope, bytes: Uint8Array): string {
 }
 
 /** Creates a data directory with this database, which has free pages. */
-function dataDir(t: Scope, database = join(memberOf('3.6'), 'snap', 'db')): { dir: string; db: string } {
+function dataDir(
+  t: Scope,
+  database = join(memberOf('3.6', 'whole'), 'snap', 'db'),
+): { dir: string; db: string } {
   const dir = scratch(t);
   mkdirSync(join(dir, 'member', 'snap'), { recursive: true });
   const db = join(dir, 'member', 'snap', 'db');
@@ -63,7 +66,7 @@ describe('to a new file', () => {
       `snap-${version}.db`,
       () => fixture(`snap/snap-${version}.db`),
     ]),
-    ['the database of a stopped member', () => join(memberOf('3.5'), 'snap', 'db')],
+    ['the database of a stopped member', () => join(memberOf('3.5', 'whole'), 'snap', 'db')],
     ['what a kube-apiserver wrote', K8S],
   ];
   for (const [what, input] of inputs) {

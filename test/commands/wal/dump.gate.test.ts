@@ -48,7 +48,7 @@ describe('dumps the same records as an independent reader', () => {
     test(version, async () => {
       const names = ['', 'META', 'ENTRY', 'STATE', 'CRC', 'SNAP'];
       const lines = ['offset recBytes pad type crc ok dataHex(first 60)'];
-      const member = memberOf(version);
+      const member = memberOf(version, 'whole');
       let [end, last] = [0, 0];
       await unchangedTree(join(member, 'snap'), () =>
         dumpRecords(

@@ -30,7 +30,9 @@ for (const version of VERSIONS) {
       .split('\n')
       .slice(1)
       .map((line) => line.trim());
-    const bytes = readFileSync(join(memberDir(version), 'wal', '0000000000000000-0000000000000000.wal'));
+    const bytes = readFileSync(
+      join(memberDir(version, 'whole'), 'wal', '0000000000000000-0000000000000000.wal'),
+    );
     const reader = new SegmentReader(new MemorySource(bytes));
     const lines: string[] = [];
     for (let record = reader.next(); record; record = reader.next()) {
