@@ -15,6 +15,7 @@ import { type CommandResult, runCommand } from '../support/command.ts';
 import { fixture, unpackInto } from '../support/fixtures.ts';
 import { kubernetesDatabase } from '../support/kubernetes.ts';
 import { scratch } from '../support/scratch.ts';
+import { runChecked } from './checked-run.ts';
 
 const PAGE_SIZE = 4096;
 const BACKUP = readFileSync(kubernetesDatabase('k8s-small'));
@@ -68,9 +69,9 @@ const FORMS: Record<string, (folder: string) => string | undefined> = {
     return join(folder, INPUT);
   },
   member(folder) {
-    unpackInto('kubernetes/k8s-small-datadir-3.6.tar.gz', folder);
+    unpackInto('kubernetes/k8s-small-datadir-3.6.tar.gz', folder, 'short');
     renameSync(join(folder, 'k8s-small.etcd'), join(folder, INPUT));
-    // Reading the preallocated zeros would take most of the time.
+    // The faults expect the size of the backup's database.
     truncateSync(join(folder, DATABASE), BACKUP.length - 32);
     return join(folder, DATABASE);
   },
@@ -121,7 +122,7 @@ for (const command of commands) {
     const directory = scratch(t);
     const file = FORMS[line.form]!(directory);
     fault?.apply(join(directory, INPUT), file!);
-    return await runCommand([...line.argv, ...flags], { directory });
+    return await runChecked([...line.argv, ...flags], { directory });
   };
 
   describe(command.name, () => {

@@ -20,6 +20,7 @@ import { runCommand } from '../support/command.ts';
 import { readFixture } from '../support/fixtures.ts';
 import { scratch } from '../support/scratch.ts';
 import { serveAt } from '../support/served.ts';
+import { runChecked } from './checked-run.ts';
 
 /** Each plant is tried alone, because a printer may switch to hex for one character and so hide the others. */
 const PLANTS = { C0: '\u001b[2J\nFORGED', C1: '\u009b2J', direction: '\u202e\u2066\u200f\u061c\u2028' };
@@ -155,7 +156,7 @@ const MEMBER_LINES = [
 async function assertHarmless(line: string, words: Readonly<Record<string, string>>): Promise<void> {
   const argv = line.split(' ').map((word) => word.replace(/^[A-Z]+/, (key) => words[key]!));
   for (const format of FORMATS) {
-    const { raw, stderr } = await runCommand([...argv, '-w', format]);
+    const { raw, stderr } = await runChecked([...argv, '-w', format]);
     for (const suffix of ['', '.tar']) rmSync(words['OUT']! + suffix, { recursive: true, force: true });
     const printed = `${raw.stdout.toString()}${raw.stderr.toString()}`.split('\n');
     assert.deepEqual(

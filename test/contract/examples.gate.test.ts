@@ -9,12 +9,12 @@ import * as library from '../../src/index.ts';
 import type { Command } from '../../src/ui/command.ts';
 import { flagValues } from '../../src/ui/flags.ts';
 import { optionName, selectOptionFlags } from '../../src/ui/options.ts';
-import { runCommand } from '../support/command.ts';
 import { fixture, unpacked } from '../support/fixtures.ts';
 import { FOREIGN_FORMS, functionName, OPERAND_OPTIONS } from '../support/json-schema.ts';
 import { kubernetesDatabase } from '../support/kubernetes.ts';
 import { copyMember } from '../support/member-copy.ts';
 import { scratch } from '../support/scratch.ts';
+import { runChecked } from './checked-run.ts';
 
 /** The examples that are not compared, and the reasons. */
 const EXCEPTIONS: ReadonlyArray<readonly [RegExp, string]> = [
@@ -140,7 +140,7 @@ for (const command of (await loadCommands()).filter((defined) => functionName(de
       const returned = await withInputs(folder, argv, () => callLibrary(command, argv));
       // The library has its own form of these, so only the call is checked.
       if (command.name in FOREIGN_FORMS) return;
-      const { raw } = await withInputs(folder, argv, () => runCommand([...argv, '--json']));
+      const { raw } = await withInputs(folder, argv, () => runChecked([...argv, '--json']));
       const printed = parseSteady(command, raw.stdout.toString());
       const expected = Array.isArray(returned) ? (printed.items ?? printed) : printed;
       assert.deepEqual(parseSteady(command, JSON.stringify(returned)), expected);
