@@ -1,4 +1,5 @@
 /** Causes each fault in a cluster of real etcd. `doctor` must name it, and its commands must repair the cluster. */
+// @needs etcd
 import assert from 'node:assert/strict';
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

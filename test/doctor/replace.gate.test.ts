@@ -1,4 +1,5 @@
 /** Runs `member replace` beside real etcd. `test/hosts` has it with a real kubelet and systemd, and kills it after each step. */
+// @needs etcd
 import assert from 'node:assert/strict';
 import { cpSync, readdirSync, readFileSync, renameSync, rmSync } from 'node:fs';
 import { test } from 'node:test';

@@ -1,4 +1,5 @@
 /** A restore drops no newer data, and leaves no old cluster alive. The members are real etcd. */
+// @needs etcd
 import assert from 'node:assert/strict';
 import { existsSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,4 +1,5 @@
 /** Follows an origin record of a later version through real etcdutl and etcd. */
+// @needs etcd
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,4 +1,5 @@
 /** Compares database and WAL handling with real etcd: each version's replay, and inconsistent directories. */
+// @needs etcd
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import { readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';

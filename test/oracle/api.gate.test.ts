@@ -1,5 +1,6 @@
 // Runs a script of every API call and option through Go clients against real etcd 3.6 and the server under test.
 // Compares each response, ignoring only ids, terms and file sizes.
+// @needs etcd
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { scratch } from '../support/scratch.ts';

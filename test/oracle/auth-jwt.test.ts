@@ -1,5 +1,6 @@
 // Compares JWT handling with real etcd 3.6 for each algorithm: logins, handmade tokens, verify-only servers, and
 // invalid flag values.
+// @needs etcd
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';

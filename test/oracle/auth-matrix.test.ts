@@ -1,5 +1,6 @@
 // Compares access control with real etcd 3.6: every request by every user, and the effect of user and role changes on
 // open streams and tokens. Also checks that the comparison detects mutants of our permission checks.
+// @needs etcd
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { writeFileSync } from 'node:fs';

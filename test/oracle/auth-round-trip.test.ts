@@ -1,6 +1,7 @@
 // Passes a directory with authentication back and forth between real etcd and the server under test. In each turn all
 // existing users log in, users, passwords and roles change, and tokens from the previous turn must behave as they do
 // after a restart.
+// @needs etcd
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';

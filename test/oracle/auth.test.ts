@@ -1,4 +1,5 @@
 // Tests users, roles and logins through real clients: etcdctl of each version, and clientv3 with a stale token.
+// @needs etcd
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { writeFileSync } from 'node:fs';

@@ -1,5 +1,6 @@
 // Runs the real bbolt check on a backend's file and on its saved views after a long seeded run with views, rewrites and
 // reopens.
+// @needs etcd
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,4 +1,5 @@
 /** The ways in which a backup job could hurt, with real etcd. */
+// @needs etcd
 import assert from 'node:assert/strict';
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';

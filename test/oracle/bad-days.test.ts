@@ -1,5 +1,6 @@
 // Real etcd starts from a directory that our server left when killed during its first start. Neither server starts on a
 // directory that the other is using.
+// @needs etcd
 import assert from 'node:assert/strict';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';

@@ -2,6 +2,7 @@
  * Compares our `db` commands with bbolt 1.5 and etcd-dump-db. For undamaged files, stdout and the exit code must match.
  * For damaged files, `verify` must find damage wherever `bbolt check` does.
  */
+// @needs etcd
 import assert from 'node:assert/strict';
 import { copyFileSync, readFileSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';

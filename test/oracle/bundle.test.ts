@@ -1,4 +1,5 @@
 // Unpacks bundles of real members with plain tar, and starts real etcd from the result.
+// @needs etcd
 import assert from 'node:assert/strict';
 import { execFile, execFileSync } from 'node:child_process';
 import { mkdirSync, readFileSync } from 'node:fs';

@@ -29,6 +29,12 @@ export const BUILT_VERSIONS: readonly Version[] = ['3.5', '3.6', '3.7'];
 /** Every version, oldest first. 3.4 is not on any module proxy and comes from Debian packages. */
 export const VERSIONS: readonly Version[] = ['3.4', ...BUILT_VERSIONS];
 
+/** The line with which a test file declares that it runs real etcd. The runner then starts it after the build. */
+export const ETCD_DECLARATION = '// @needs etcd';
+
+/** The runner sets this for a file without the declaration, so that it fails whether or not the build has ended. */
+export const UNDECLARED_VARIABLE = 'ETCDKIT_ORACLE_UNDECLARED';
+
 /** A failure of the oracle itself: a program is missing, did not start, or timed out. */
 export class OracleError extends Error {
   override name = 'OracleError';
@@ -96,6 +102,8 @@ export function skipReason(version: Build): string | false {
 
 /** Returns the executable and the leading arguments for a tool. */
 export function program(version: Build, tool: Tool): { file: string; args: string[] } {
+  if (process.env[UNDECLARED_VARIABLE])
+    throw new OracleError(`a test file that runs real etcd needs the line "${ETCD_DECLARATION}"`);
   const why = absence(version);
   if (why !== undefined) throw new OracleError(`etcd ${version} is absent: ${why}`);
   const folder = join(cacheFolder(), version);

@@ -1,4 +1,5 @@
 /** Runs the client against real etcd: a cluster under load that loses and regains members, and a member with users. */
+// @needs etcd
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';

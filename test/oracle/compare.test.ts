@@ -1,4 +1,5 @@
 // Runs `compare` on members of a real cluster that stopped at different times, then with one member modified.
+// @needs etcd
 import assert from 'node:assert/strict';
 import { closeSync, cpSync, openSync, writeSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,4 +1,5 @@
 // Converts a large backup to LevelDB and back, restores it with etcdutl, and starts etcd from it.
+// @needs etcd
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';

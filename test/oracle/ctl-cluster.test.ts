@@ -1,4 +1,5 @@
 // Runs `ctl` and etcdctl 3.6 against the same three members: membership, leadership, defragmentation, locks.
+// @needs etcd
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';

@@ -1,4 +1,5 @@
 // A client of another member keeps its lease while the former leader is blocked for longer than the TTL.
+// @needs etcd
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setTimeout } from 'node:timers/promises';

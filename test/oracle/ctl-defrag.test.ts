@@ -1,4 +1,5 @@
 // Runs `ctl defrag --cluster` with `--min-free` and `--dry-run` against three members of real etcd.
+// @needs etcd
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';

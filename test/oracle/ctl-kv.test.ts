@@ -1,4 +1,5 @@
 // Compares `ctl` with etcdctl 3.6 for the key commands and the global flags. docs/reference/ctl.md lists the intended differences.
+// @needs etcd
 import { test } from 'node:test';
 import { type Grid, type GridRow, gridTests } from './ctl-grid.ts';
 import { WHO, writeFiles } from './tls-clients.ts';

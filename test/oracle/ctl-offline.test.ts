@@ -1,4 +1,5 @@
 // Compares the commands of `ctl` that work on files with those of etcdctl 3.5.
+// @needs etcd
 import assert from 'node:assert/strict';
 import { copyFileSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,5 +1,6 @@
 // Runs `defrag` on directories of real servers. Each etcd version must start from the result and serve the same data,
 // the Go tools must accept it, and it must not be larger than etcdutl's result.
+// @needs etcd
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { copyFileSync, cpSync, readdirSync, renameSync, rmSync, statSync } from 'node:fs';
@@ -265,7 +266,7 @@ for (const version of ['3.5', '3.6', '3.7'] as const) {
     const folder = scratch(t);
     const logs = ['theirs', 'ours'].map((name) => {
       const dataDir = join(folder, name);
-      cpSync(join(memberDir('3.6'), 'snap'), dirname(databaseIn(dataDir)), { recursive: true });
+      cpSync(join(memberDir('3.6', 'whole'), 'snap'), dirname(databaseIn(dataDir)), { recursive: true });
       return dataDir;
     });
     const theirs = messagesOf((await succeeded(etcdutl(version, ['defrag', '--data-dir', logs[0]!]))).stderr);

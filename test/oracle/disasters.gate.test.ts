@@ -1,4 +1,5 @@
 /** Recovers from every disaster, and compares the report and a restored etcd with the true history. */
+// @needs etcd
 import assert from 'node:assert/strict';
 import { readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,4 +1,5 @@
 // `du` predicts the size of a busy server's database after etcd's own compaction and defragmentation.
+// @needs etcd
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';

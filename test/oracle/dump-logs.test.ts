@@ -1,5 +1,6 @@
 // `wal dump` matches etcd-dump-logs 3.6 byte for byte, except for passwords. On the WAL of a busy server it prints a
 // consistent prefix or reports that the input changed.
+// @needs etcd
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { describe, test } from 'node:test';

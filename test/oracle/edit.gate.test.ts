@@ -1,4 +1,5 @@
 // Edits the directories of real servers. etcd must serve the edit after a restore by either tool.
+// @needs etcd
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';

@@ -1,5 +1,6 @@
 // Compares etcdctl's output, exit codes and errors for the server under test and real etcd 3.6, ignoring ids, durations
 // and file sizes. etcdctl 3.6 runs all scripts; 3.5 and 3.7 run the smoke scripts.
+// @needs etcd
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';

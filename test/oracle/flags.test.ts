@@ -1,4 +1,5 @@
 // Compares auto-compaction, and leases across a restart, between real etcd 3.6 and the server under test.
+// @needs etcd
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';

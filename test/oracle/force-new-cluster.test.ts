@@ -1,5 +1,6 @@
 // Runs --force-new-cluster on a member of a lost cluster, with our server and with etcd on a copy. Both must end with
 // the same data and members, and etcd must start from our result.
+// @needs etcd
 import assert from 'node:assert/strict';
 import { cpSync } from 'node:fs';
 import { join } from 'node:path';

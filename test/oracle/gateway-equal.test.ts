@@ -1,5 +1,6 @@
 // Sends the same requests to the JSON gateways of real etcd and our server. Response fields, status codes, content
 // types and stream lines must match.
+// @needs etcd
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { type ClientRequest, type IncomingMessage, request } from 'node:http';

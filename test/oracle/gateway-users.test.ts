@@ -1,4 +1,5 @@
 /** Compares the JSON gateway with real etcd 3.6, with authentication and under TLS. */
+// @needs etcd
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import { join } from 'node:path';

@@ -1,4 +1,5 @@
 // Tests the harness with each version: its servers respond, keep their data, and shut down.
+// @needs etcd
 import assert from 'node:assert/strict';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';

@@ -1,5 +1,6 @@
 // The same history yields the same keys and HashKV on real etcd 3.6 and the server under test, at the end and at
 // sampled revisions.
+// @needs etcd
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { scratch } from '../support/scratch.ts';

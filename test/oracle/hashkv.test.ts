@@ -1,5 +1,6 @@
 // `hashkv` of a backup matches the live server at every retained revision. Where no server is available, it matches
 // etcdutl 3.7.
+// @needs etcd
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { copyFileSync, readdirSync } from 'node:fs';

@@ -1,5 +1,6 @@
 // Compares the HTTP endpoints on the client port with etcd's: health, liveness, version, and the metrics that
 // etcd-mixin's dashboards and alerts use. Equal histories must yield equal counts.
+// @needs etcd
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { scratch } from '../support/scratch.ts';

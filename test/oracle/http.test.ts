@@ -1,4 +1,5 @@
 /** Compares our HTTP/1.1 handler with real etcd in the same state. */
+// @needs etcd
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { describe, test, type TestContext } from 'node:test';

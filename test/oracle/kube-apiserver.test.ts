@@ -1,4 +1,5 @@
 // A real kube-apiserver keeps running through the restore of the runbook, and its watchers see no revision twice.
+// @needs etcd
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import type { IncomingMessage } from 'node:http';

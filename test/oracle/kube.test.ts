@@ -1,5 +1,6 @@
 // Simulates a kube-apiserver: list at a revision, watch from it, conditional writes, leases and periodic compaction. No
 // event may be missed, and memory must not grow over time.
+// @needs etcd
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';

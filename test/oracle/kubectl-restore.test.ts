@@ -1,4 +1,5 @@
 // After a compaction, two commands of etcdkit and their printed steps bring objects back into a real kube-apiserver.
+// @needs etcd
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';

@@ -1,4 +1,5 @@
 // The printed steps of `k8s diff --revert` and `k8s extract --apply-ready`, against a real kube-apiserver and Helm 4.
+// @needs etcd
 import assert from 'node:assert/strict';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,4 +1,5 @@
 // kubectl, helm and k9s see the same in `k8s serve` as in a real kube-apiserver on the same data.
+// @needs etcd
 import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

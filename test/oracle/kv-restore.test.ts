@@ -1,4 +1,5 @@
 // Runs `kv restore` and `snapshot verify --endpoints` against real etcd 3.6.
+// @needs etcd
 import assert from 'node:assert/strict';
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';

@@ -1,4 +1,5 @@
 // `kv get`, `kv events`, `member ls` and `auth ls` on a backup match etcdctl on its server, byte for byte.
+// @needs etcd
 import assert from 'node:assert/strict';
 import { execFile, spawnSync } from 'node:child_process';
 import { join } from 'node:path';

@@ -1,4 +1,5 @@
 /** Verifies and drills the layout of each distribution with real etcd, in a directory and in a bucket of rclone. */
+// @needs etcd
 import assert from 'node:assert/strict';
 import { execFileSync, spawn, spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';

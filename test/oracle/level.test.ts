@@ -1,5 +1,6 @@
 // Compares `serve --backend level` with real etcd. The same history yields the same keys and hashes across a kill, a
 // compaction and a rewrite, and real etcd starts from its backup. The area `level` runs all server tests on this engine.
+// @needs etcd
 import assert from 'node:assert/strict';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,5 +1,6 @@
 // Linearizability under kill -9. Eight clients use five keys while the server is killed and restarted three times, and
 // porcupine checks the history. As negative controls, it must reject lost writes and stale reads.
+// @needs etcd
 import assert from 'node:assert/strict';
 import { cpSync, renameSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';

@@ -1,5 +1,6 @@
 // Runs every inspection command on the directory of a real etcd under load. Each must read one consistent state or fail
 // with CHANGED WHILE READ. The commands run as a user without write access, and must take no locks.
+// @needs etcd
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { chmodSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs';

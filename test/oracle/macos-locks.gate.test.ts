@@ -1,4 +1,5 @@
 /** Runs the locks of macOS beside real etcd. macOS is simulated: `open` takes the flock that its flags ask for. */
+// @needs etcd
 import assert from 'node:assert/strict';
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';

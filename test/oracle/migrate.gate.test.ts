@@ -2,6 +2,7 @@
 // without a .snap file after the last version entry and v2 request. Where `migrate` refuses, upstream's result must
 // fail to start, unless the refusal names a patch release, and ours must start with the fix. `upgrade check` runs on each
 // directory first.
+// @needs etcd
 import assert from 'node:assert/strict';
 import {
   cpSync,
@@ -348,7 +349,8 @@ const TAILS = [
   { from: '3.7', to: '3.6', hash: 1327882513 },
 ] as const;
 
-const tailOf = (version: Tested): string => unpacked(`tail/tail-before-${version}.tar.gz`, `tail-${version}`);
+const tailOf = (version: Tested): string =>
+  unpacked(`tail/tail-before-${version}.tar.gz`, `tail-${version}`, 'whole');
 
 async function assertTailBoots(
   t: TestContext,

@@ -1,4 +1,5 @@
 /** Compares request durations and `/debug/vars` with real etcd, and `--scratch` with a member. */
+// @needs etcd
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';

@@ -1,5 +1,6 @@
 // A served backup responds to etcdctl like a real etcd 3.6 that etcdutl restored from it. Writes work with a scratch
 // layer.
+// @needs etcd
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';

@@ -1,5 +1,6 @@
 // Changes the files of one stopped member while the other two serve a client. Afterwards the member leads, and sends a
 // raft snapshot to a new member. All members must then agree. A change that cannot pass this must be refused.
+// @needs etcd
 import assert from 'node:assert/strict';
 import { copyFileSync, rmSync } from 'node:fs';
 import { test } from 'node:test';

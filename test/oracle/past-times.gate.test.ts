@@ -1,4 +1,5 @@
 // Times and deletions between the backups of a real member, before and after etcd purges its first WAL segment.
+// @needs etcd
 import assert from 'node:assert/strict';
 import { readdirSync, renameSync } from 'node:fs';
 import { join } from 'node:path';

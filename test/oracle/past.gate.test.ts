@@ -1,4 +1,5 @@
 // The state at a compacted point equals what real etcd served at that revision, for seeded histories with backups.
+// @needs etcd
 import assert from 'node:assert/strict';
 import { copyFileSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,4 +1,5 @@
 // Another user of the host can connect to no socket of the server of `drill`, or of `serve` of a backup.
+// @needs etcd
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';

@@ -1,4 +1,5 @@
 // The steps for k3s and RKE2, without those programs. Their reset restores with etcdutl's code, so etcdutl stands in.
+// @needs etcd
 import assert from 'node:assert/strict';
 import { hash } from 'node:crypto';
 import { cpSync, readFileSync, writeFileSync } from 'node:fs';

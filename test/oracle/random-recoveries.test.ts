@@ -1,4 +1,5 @@
 /** Recovers random, damaged subsets of the files that real etcd has written, and checks each exit code 0. */
+// @needs etcd
 import assert from 'node:assert/strict';
 import { readFileSync, rmSync } from 'node:fs';
 import { basename, join } from 'node:path';

@@ -1,4 +1,5 @@
 /** `etcdctl get --stream` of 3.7 against real etcd 3.7 and against our server. */
+// @needs etcd
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';

@@ -1,4 +1,5 @@
 // Compares our restore with etcdutl's, for both results and errors.
+// @needs etcd
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import { copyFileSync, mkdirSync, readdirSync, readFileSync, truncateSync, writeFileSync } from 'node:fs';

@@ -1,4 +1,5 @@
 /** Starts real etcd on restores that leave out the history. */
+// @needs etcd
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';

@@ -1,4 +1,5 @@
 // Starts real servers on members that we restored, for every pair of backup version and server version.
+// @needs etcd
 import assert from 'node:assert/strict';
 import { copyFileSync, mkdirSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,5 +1,6 @@
 // Passes one data directory back and forth between real etcd and the server under test. Each writes to it and is killed
 // or stopped. After each turn the directory must verify and have all its data.
+// @needs etcd
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';

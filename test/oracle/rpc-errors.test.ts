@@ -1,4 +1,5 @@
 // Checks that our table of etcd's error messages and statuses exactly matches etcd's source.
+// @needs etcd
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';

@@ -1,4 +1,5 @@
 // Runs the runbooks that edit a cluster on three real members, while a client writes. Then replaces one member.
+// @needs etcd
 import assert from 'node:assert/strict';
 import { readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,4 +1,5 @@
 // Produces each disaster of the runbooks with real etcd, checks the quoted symptoms, and runs the numbered steps as written.
+// @needs etcd
 import assert from 'node:assert/strict';
 import { spawn, spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';

@@ -1,4 +1,5 @@
 // Backups fetched from real servers must match etcdctl's, pass verify, and be accepted by etcdutl.
+// @needs etcd
 import assert from 'node:assert/strict';
 import { readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

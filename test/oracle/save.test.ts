@@ -1,5 +1,6 @@
 // Offline backups of killed members must match, bucket by bucket, the real server's state after it replays the same
 // directory. They must include every acknowledged write.
+// @needs etcd
 import assert from 'node:assert/strict';
 import { copyFileSync, cpSync } from 'node:fs';
 import { join } from 'node:path';

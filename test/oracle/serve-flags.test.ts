@@ -1,4 +1,5 @@
 /** Real etcd 3.6 and our CLI must print the same errors for invalid flags, variables and configuration files. */
+// @needs etcd
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { symlinkSync, writeFileSync } from 'node:fs';

@@ -1,4 +1,5 @@
 /** Our log has the same messages and levels as real etcd 3.6, and a subset of its fields. */
+// @needs etcd
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,5 +1,6 @@
 // Sends the same lease, member, maintenance, lock and election requests to real etcd's gateway and to our in-memory
 // services. Responses and errors must match.
+// @needs etcd
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';

@@ -1,4 +1,5 @@
 /** Checks that a setting is fatal for `doctor` and `upgrade check` exactly if real etcd exits at it. */
+// @needs etcd
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { readLaunch } from '../../src/host/settings/launch.ts';

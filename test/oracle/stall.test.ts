@@ -1,4 +1,5 @@
 // A stalled watcher costs the server little memory regardless of the write volume, and misses no events.
+// @needs etcd
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';

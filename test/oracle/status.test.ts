@@ -1,4 +1,5 @@
 // `snapshot status` matches etcdutl 3.5, 3.6 and 3.7: the numbers in-process, and stdout byte for byte under --compat.
+// @needs etcd
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { statSync } from 'node:fs';

@@ -1,5 +1,6 @@
 // Real etcd and our server start from each other's directories, with all data and the same hash. ETCD_VERIFY=all
 // enables the real servers' self-checks.
+// @needs etcd
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';

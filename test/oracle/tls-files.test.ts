@@ -1,4 +1,5 @@
 /** Compares certificate file handling with real etcd 3.6: renewal, generated certificates and unusable files. */
+// @needs etcd
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { X509Certificate } from 'node:crypto';

@@ -1,4 +1,5 @@
 /** Every kind of listener, with and without TLS, accepts the same clients as real etcd 3.6. */
+// @needs etcd
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { request } from 'node:http';

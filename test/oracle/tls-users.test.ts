@@ -1,4 +1,5 @@
 /** Compares authentication by certificate common name with real etcd 3.6. */
+// @needs etcd
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { scratch } from '../support/scratch.ts';

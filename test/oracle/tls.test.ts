@@ -1,4 +1,5 @@
 /** Compares the accepted TLS clients with real etcd 3.6, using the same flags, files and clients. */
+// @needs etcd
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { ConnectionOptions } from 'node:tls';

@@ -1,4 +1,5 @@
 /** Compares the memory of our server with that of etcd while a client does not read its replies. */
+// @needs etcd
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';

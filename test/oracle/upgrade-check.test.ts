@@ -1,6 +1,7 @@
 // Checks each verdict of `upgrade check` by starting the real target version. Stale members and learners in the
 // database reproduce etcd issues 19557, 20793 and 20967, either with a fixture from etcd 3.5.19 or by writing the same
 // row.
+// @needs etcd
 import assert from 'node:assert/strict';
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';

@@ -1,4 +1,5 @@
 // Follows the hints of `upgrade check`. Afterwards the directory must be ready, and the real target must start.
+// @needs etcd
 import assert from 'node:assert/strict';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';

@@ -1,4 +1,5 @@
 // `upgrade check` and `doctor` beside a real cluster whose members run different versions.
+// @needs etcd
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';

@@ -1,4 +1,5 @@
 // `upgrade check` reads the pages of a running etcd: in a copy, or else in a backup from that member.
+// @needs etcd
 import assert from 'node:assert/strict';
 import { closeSync, openSync, readdirSync, readFileSync, truncateSync, writeSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,4 +1,5 @@
 // Checks our tables of flags and settings against each etcd's help and its handling of a configuration file.
+// @needs etcd
 import assert from 'node:assert/strict';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';

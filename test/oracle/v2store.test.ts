@@ -1,5 +1,6 @@
 // v2 API data in a 3.5 member. `check v2store` must match etcdutl 3.5. Both `migrate` and real 3.6 must refuse the
 // member, and 3.6 must start once the data is dropped on request. Also covers stale members in the database.
+// @needs etcd
 import assert from 'node:assert/strict';
 import { cpSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';

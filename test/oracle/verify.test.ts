@@ -1,5 +1,6 @@
 // No false alarms: on files of a healthy etcd of any version, verify reports at most notes, accounts for every byte,
 // and changes nothing. Its prediction of which versions can start must match the real servers.
+// @needs etcd
 import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
 import { mkdirSync, readFileSync, readdirSync, rmSync, statSync, truncateSync, writeFileSync } from 'node:fs';

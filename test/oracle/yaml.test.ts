@@ -1,4 +1,5 @@
 /** Confirms the samples for the YAML parser with the configuration file of real etcd, and reads our manifests in Go. */
+// @needs etcd
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';

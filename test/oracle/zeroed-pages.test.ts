@@ -1,4 +1,5 @@
 /** Zeroes each page in turn of a real member whose WAL lacks its old writes, and compares each recovery with the truth. */
+// @needs etcd
 import assert from 'node:assert/strict';
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

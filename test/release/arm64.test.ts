@@ -1,4 +1,5 @@
 /** Runs the binary for arm64 under QEMU. Real etcd must start from what it writes. */
+// @needs etcd
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { copyFileSync, writeFileSync } from 'node:fs';

@@ -1,4 +1,5 @@
 /** Runs the binary from its archive as another user, without Node on PATH. Needs root. */
+// @needs etcd
 import assert from 'node:assert/strict';
 import { execFile, execFileSync, spawn, spawnSync, type SpawnSyncReturns } from 'node:child_process';
 import { once } from 'node:events';

@@ -1,5 +1,6 @@
 // Runs the commands of the manifests in packaging/nightly in the image, and checks their metrics and the alert rules with
 // promtool.
+// @needs etcd
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { chmodSync, chownSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';

@@ -2,6 +2,7 @@
  * Installs the package in each way that the guide lists, outside the checkout, as a user who is not root and has no
  * compiler. npm downloads the dependencies from its registry.
  */
+// @needs etcd
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { cpSync, existsSync } from 'node:fs';

@@ -1,4 +1,5 @@
 /** Restores a backup with the binary from its archive, and starts real etcd on the result. */
+// @needs etcd
 import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
 import { test } from 'node:test';

@@ -1,6 +1,6 @@
 /** Runs one job, which is a command or a set of test files, and decides whether it passed. */
 import { chmodSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { join, relative } from 'node:path';
+import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { FULL_ONLY_REASON } from '../support/tier.ts';
 import { runProcess } from './process.ts';
@@ -8,7 +8,11 @@ import { EVENT_MARK, type RunnerEvent, type TestResult } from './reporter.ts';
 import { isSkipAllowed } from './skips.ts';
 
 const REPORTER = new URL('reporter.js', import.meta.url).href;
+const PREPARE = new URL('prepare.js', import.meta.url).href;
 const OUTPUT_LINES_MAX = 60;
+/** The first line of a fatal message of V8 or Node. The stack trace after it can be longer than the output that is kept. */
+const FATAL_START = /^(?:# +Fatal |FATAL ERROR: |\s*# .*Assertion failed)/;
+const FATAL_LINES_MAX = 8;
 
 export interface Job {
   name: string;
@@ -43,10 +47,12 @@ export interface JobResult {
   /** One line for each failure. The job passed if there is none. */
   failures: string[];
   cpuSeconds: number;
+  /** The CPU seconds of each test file, by the path of its source. */
+  fileCosts: Map<string, number>;
 }
 
 const indent = (text: string): string => text.replaceAll(/^/gm, '    ');
-const sourceOf = (file: string): string => relative('dist', file).replace(/\.js$/, '.ts');
+const sourceOf = (file: string): string => file.replace(/.*\/dist\/(?=test\/)/, '').replace(/\.js$/, '.ts');
 
 /** Runs the job once. Prints each failure as it occurs, because a failed test may keep its process alive. */
 export async function runJob(job: Job, settings: JobSettings): Promise<JobResult> {
@@ -62,13 +68,18 @@ export async function runJob(job: Job, settings: JobSettings): Promise<JobResult
   const onLine = (line: string): void => results.addLine(line);
   const { failure, cpuSeconds } = await runProcess(command, { ...settings, env, onLine });
   rmSync(folder, { recursive: true, force: true, maxRetries: 3 });
-  return { ...results.finish(failure), cpuSeconds };
+  const result = { ...results.finish(failure), cpuSeconds };
+  // A file that has the process to itself also pays for loading it.
+  if (job.files?.length === 1) result.fileCosts = new Map([[sourceOf(job.files[0]!), cpuSeconds]]);
+  return result;
 }
 
 function testArguments({ files }: Job, folder: string): string[] {
   if (!files) return [];
   const entry = join(folder, 'entry.mjs');
-  writeFileSync(entry, files.map((file) => `import "${pathToFileURL(file).href}";\n`).join(''));
+  const imports = files.map((file) => `import "${pathToFileURL(file).href}";`);
+  const lines = [`import { finishLoading } from "${PREPARE}";`, ...imports, 'finishLoading();'];
+  writeFileSync(entry, lines.join('\n'));
   return [`--test-reporter=${REPORTER}`, entry];
 }
 
@@ -82,9 +93,11 @@ class Results {
     skips: [],
     deferredFiles: [],
     failures: [],
+    fileCosts: new Map(),
   };
   readonly #filesWithoutTest: Set<string | undefined>;
   readonly #output: string[] = [];
+  readonly #fatal: string[] = [];
   #lastTest: string | undefined;
   #isFinished = false;
 
@@ -98,14 +111,21 @@ class Results {
   addLine(line: string): void {
     const at = line.lastIndexOf(`${EVENT_MARK}{"type":`);
     const output = at < 0 ? line : line.slice(0, at);
-    if (output !== '') this.#output.push(output);
-    if (this.#output.length > OUTPUT_LINES_MAX) this.#output.shift();
+    if (output !== '') this.#addOutput(output);
     if (at < 0) return;
     const event = JSON.parse(line.slice(at + EVENT_MARK.length)) as RunnerEvent;
     if ('file' in event) this.#settings.onEvent?.(line.slice(at));
     if (event.type === 'started') this.#lastTest = event.name;
     else if (event.type === 'finished') this.#isFinished = true;
+    else if (event.type === 'cost') this.#result.fileCosts.set(sourceOf(event.file), event.cpuSeconds);
     else this.#addTest(event);
+  }
+
+  #addOutput(line: string): void {
+    const isFatal = this.#fatal.length > 0 || FATAL_START.test(line);
+    if (isFatal && this.#fatal.length < FATAL_LINES_MAX) this.#fatal.push(line);
+    this.#output.push(line);
+    if (this.#output.length > OUTPUT_LINES_MAX) this.#output.shift();
   }
 
   #addTest({ type, name, file, detail }: TestResult): void {
@@ -135,6 +155,10 @@ class Results {
     } else if (failures.length === 0 && exitFailure) this.#fail(exitFailure);
     else for (const file of this.#filesWithoutTest) this.#fail(`no test ran in ${sourceOf(file!)}`);
 
+    if (failures.length > 0 && this.#fatal.length > 0)
+      this.#settings.print(
+        `  a process of ${this.#job.name} has crashed:\n${indent(this.#fatal.join('\n'))}`,
+      );
     if (failures.length > 0 && this.#output.length > 0)
       this.#settings.print(`  the output of ${this.#job.name} ends:\n${indent(this.#output.join('\n'))}`);
     return this.#result;

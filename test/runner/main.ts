@@ -22,6 +22,8 @@ const HANG_MARGIN_MS = 30_000;
 const IGNORED_VARIABLE =
   /^(?:ETCD(?:CTL|UTL)?_|ETCDKIT_COMPAT$|(?:FORCE|NO)_COLOR$|COLUMNS$|BASH_ENV$|NODE_EXTRA_CA_CERTS$)/;
 
+const COSTLY_FILE_COUNT = 10;
+
 const TIME_IS_OVER = Symbol('the search has reached its minutes');
 const SEARCH = { command: 'npm run test:search', cpuSecondsMax: Infinity };
 
@@ -168,6 +170,14 @@ async function runPasses(
   return passes;
 }
 
+function printCosts(results: readonly QueueResult[]): void {
+  const costs = [...new Map(results.flatMap(({ fileCosts }) => [...fileCosts]))];
+  if (costs.length < 2) return;
+  print('\nthe most expensive files, in CPU seconds:');
+  for (const [file, seconds] of costs.toSorted(([, a], [, b]) => b - a).slice(0, COSTLY_FILE_COUNT))
+    print(`${seconds.toFixed(1).padStart(7)}  ${file}`);
+}
+
 /** Prints the skips, failures and costs, and returns whether the run passed. */
 function summarize(
   { tier, jobs, minutes }: Request,
@@ -178,6 +188,7 @@ function summarize(
   const results = passes.flatMap((pass) => pass.results);
   const sum = (of: (result: QueueResult) => number): number => results.reduce((n, each) => n + of(each), 0);
   const skips = results.flatMap((result) => result.skips);
+  printCosts(results);
   print('');
   for (const reason of new Set(skips))
     print(`skipped ${skips.filter((each) => each === reason).length}: ${reason}`);
@@ -190,7 +201,7 @@ function summarize(
   const { user, system } = process.cpuUsage();
   const cpuSeconds = Math.round(sum((result) => result.cpuSeconds) + buildCpuSeconds + (user + system) / 1e6);
   if (cpuSeconds > cpuSecondsMax)
-    print(`warning: the budget is ${cpuSecondsMax} CPU seconds; move a slow file to the next tier`);
+    print(`warning: the budget is ${cpuSecondsMax} CPU seconds; make the files above cheaper`);
 
   const passedCount = sum((result) => result.passedCount);
   const failedCount = sum((result) => result.failures.length);

@@ -1,5 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { program, UNDECLARED_VARIABLE } from '../oracle/cache.ts';
+import { withVariables } from '../support/command.ts';
 import { jobsOfFiles, planJobs, testNames } from './plan.ts';
 import { type Tier, tierOf } from './tiers.ts';
 
@@ -38,4 +40,25 @@ test('selects by area and by a part of the path, with the builds that the select
     'oracle/api.gate on level',
   ]);
   assert.deepEqual(namesOf('gate', 'hostile'), []);
+});
+
+test('a unit file that declares real etcd waits for its build, and no other file can use it', () => {
+  const jobs = planJobs('gate', ['format/stored-version']);
+  assert.deepEqual(
+    jobs.map(({ name, needs, env }) => [name, needs, env?.[UNDECLARED_VARIABLE]]),
+    [
+      ['build etcd', undefined, undefined],
+      ['format/*', undefined, '1'],
+      ['format/* with etcd', ['build etcd'], undefined],
+    ],
+  );
+  using _ = withVariables({ [UNDECLARED_VARIABLE]: '1' });
+  assert.throws(() => program('3.6', 'etcd'), /needs the line "\/\/ @needs etcd"/);
+});
+
+test('splits the files of the commands, and runs each of them once', () => {
+  const jobs = planJobs('fast', ['test/commands/']);
+  const names = testNames().filter((name) => name.startsWith('commands/') && tierOf(name) === 'fast');
+  const files = jobs.flatMap((job) => job.files!);
+  assert.deepEqual([jobs.length, files.length, new Set(files).size], [3, names.length, names.length]);
 });

@@ -1,7 +1,7 @@
 /** Turns a tier and a selection of areas into the queue of jobs. */
-import { readdirSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { BUILT_VERSIONS } from '../oracle/cache.ts';
+import { BUILT_VERSIONS, ETCD_DECLARATION, UNDECLARED_VARIABLE } from '../oracle/cache.ts';
 import { projectRoot } from '../support/project.ts';
 import type { Job } from './job.ts';
 import { areaOf, FOLDER_AREAS, isInTier, type Tier, tierOf } from './tiers.ts';
@@ -18,6 +18,11 @@ const STATIC_CHECKS = ['lint', 'format:check', 'knip', 'package'];
 export const AREAS = ['unit', 'static', 'plain-host', ...FOLDER_AREAS];
 /** The test of the whole API beside real etcd. `test:full` repeats it on the LevelDB engine. */
 const API_TEST = 'oracle/api.gate';
+
+/** The number of jobs for a top folder whose files take too long for one process. */
+const JOB_COUNTS: Readonly<Record<string, number>> = { 'commands/*': 3 };
+/** A selection of fewer files stays in one job. */
+const SPLIT_FILE_COUNT_MIN = 20;
 
 const PLAIN_HOST: Job = {
   name: 'npm start, npm test on a plain host',
@@ -85,23 +90,44 @@ function buildJobs(tier: Tier): Job[] {
   ];
 }
 
-function fileJob(name: string, tier: Tier): Job {
-  const job = { name, command: [process.execPath], files: [compiled(name)] };
-  const area = areaOf(name);
-  if (area === 'oracle' || area === 'doctor') return { ...job, needs: ['build etcd'] };
-  if (area !== 'release') return job;
-  const further = tier === 'full' ? ['build arm64', 'install chromium'] : [];
-  return { ...job, needs: ['build etcd', 'build release', ...further] };
+function declaresEtcd(name: string): boolean {
+  return readFileSync(join(ROOT, 'test', `${name}.test.ts`), 'utf8')
+    .split('\n')
+    .includes(ETCD_DECLARATION);
 }
 
-/** Returns one job for each top folder, because loading the modules takes longer than most unit tests. */
+/** Returns a job that waits for real etcd if its files declare it, and that otherwise cannot use it. */
+function testJob(name: string, names: readonly string[]): Job {
+  const job = { name, command: [process.execPath], files: names.map(compiled) };
+  return names.some(declaresEtcd)
+    ? { ...job, needs: ['build etcd'] }
+    : { ...job, env: { [UNDECLARED_VARIABLE]: '1' } };
+}
+
+function fileJob(name: string, tier: Tier): Job {
+  const job = testJob(name, [name]);
+  if (areaOf(name) !== 'release') return job;
+  const further = tier === 'full' ? ['build arm64', 'install chromium'] : [];
+  return { ...job, needs: [...(job.needs ?? []), 'build release', ...further] };
+}
+
+/**
+ * Returns one job for each top folder, because loading the modules takes longer than most unit tests. The files that need
+ * real etcd get another one, so that the others do not wait for its build.
+ */
 function unitJobs(names: readonly string[]): Job[] {
-  const groups = new Map<string, string[]>();
-  for (const name of names) {
-    const group = name.replace(/\/.*/, '/*');
-    groups.set(group, [...(groups.get(group) ?? []), compiled(name)]);
-  }
-  return Array.from(groups, ([name, files]) => ({ name, command: [process.execPath], files }));
+  const groups = Map.groupBy(names, (name) => {
+    const folder = name.replace(/\/.*/, '/*');
+    return declaresEtcd(name) ? `${folder} with etcd` : folder;
+  });
+  return [...groups].flatMap(([group, members]) => splitGroup(group, members));
+}
+
+function splitGroup(group: string, names: readonly string[]): Job[] {
+  const count = JOB_COUNTS[group] ?? 1;
+  if (count === 1 || names.length < SPLIT_FILE_COUNT_MIN) return [testJob(group, names)];
+  const parts = Map.groupBy(names, (_, index) => 1 + Math.floor((index * count) / names.length));
+  return Array.from(parts, ([number, part]) => testJob(`${group} ${number}/${count}`, part));
 }
 
 /** The engine makes no difference between the versions of etcd's clients, so the short form of the test suffices. */

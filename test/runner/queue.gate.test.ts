@@ -121,3 +121,21 @@ test('counts the CPU time of a grandchild', async (t) => {
   const { results } = await run(t, [shellJob('busy', `${shellQuote(process.execPath)} -e '${burn}'; true`)]);
   assert.ok(results[0]!.cpuSeconds >= 0.1, `${results[0]!.cpuSeconds} s`);
 });
+
+test('charges each file of a shared process with its own CPU time', async (t) => {
+  const burn = 'const began = process.cpuUsage(); while (process.cpuUsage(began).user < 100_000);';
+  const files = ['', burn].flatMap((body) => testJob(t, 'tests', `test('a', () => { ${body} });`).files!);
+  const { results } = await run(t, [{ name: 'both', command: [process.execPath], files }]);
+  const { fileCosts } = results[0]!;
+  assert.deepEqual([...fileCosts.keys()], files);
+  assert.ok(fileCosts.get(files[1]!)! >= 0.099);
+});
+
+test('shows the fatal message of V8 before a long stack trace', async (t) => {
+  const trace = 'echo frame; '.repeat(100);
+  const script = `echo '# Fatal error in , line 0'; echo '# Check failed: a == b.'; ${trace} exit 133`;
+  assert.match(
+    (await run(t, [shellJob('crash', script)])).output,
+    /has crashed:\n.*\n.*Check failed: a == b/,
+  );
+});

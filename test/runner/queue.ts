@@ -40,7 +40,15 @@ async function runAndPrint(
   const { name } = job;
   if (brokenNeed !== undefined) {
     const failures = [`${name}: did not run, because "${brokenNeed}" failed`];
-    return { name, passedCount: 0, skips: [], deferredFiles: [], failures, cpuSeconds: 0 };
+    return {
+      name,
+      passedCount: 0,
+      skips: [],
+      deferredFiles: [],
+      failures,
+      cpuSeconds: 0,
+      fileCosts: new Map(),
+    };
   }
   const began = performance.now();
   const result: QueueResult = { ...(await runJob(job, settings)), name };

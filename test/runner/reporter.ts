@@ -1,6 +1,7 @@
 /** The reporter of a test process. It sends each result to the runner as one marked line on standard output. */
 import type { TestEvent } from 'node:test/reporters';
 import { inspect } from 'node:util';
+import { sumCosts } from './costs.ts';
 
 /** Prefix that separates an event from the output of the tests. */
 export const EVENT_MARK = '\u001e';
@@ -14,7 +15,13 @@ export interface TestResult {
   detail: string;
 }
 
-export type RunnerEvent = TestResult | { type: 'started'; name: string } | { type: 'finished' };
+export interface FileCost {
+  type: 'cost';
+  file: string;
+  cpuSeconds: number;
+}
+
+export type RunnerEvent = TestResult | FileCost | { type: 'started'; name: string } | { type: 'finished' };
 
 function translate({ type, data }: TestEvent): RunnerEvent | undefined {
   if (type === 'test:dequeue') return { type: 'started', name: data.name };
@@ -35,10 +42,14 @@ function translate({ type, data }: TestEvent): RunnerEvent | undefined {
 const encode = (event: RunnerEvent): string => `${EVENT_MARK}${JSON.stringify(event)}\n`;
 
 export default async function* report(source: AsyncIterable<TestEvent>): AsyncGenerator<string> {
+  const tests: Array<{ name: string; file: string }> = [];
   for await (const item of source) {
     if (item.type === 'test:diagnostic') yield `${item.data.message}\n`;
     const event = translate(item);
     if (event) yield encode(event);
+    const hasRun = event?.type === 'passed' || event?.type === 'failed';
+    if (hasRun && event.file) tests.push({ name: event.name, file: event.file });
   }
+  for (const [file, cpuSeconds] of sumCosts(tests)) yield encode({ type: 'cost', file, cpuSeconds });
   yield encode({ type: 'finished' });
 }

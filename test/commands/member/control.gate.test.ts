@@ -1,4 +1,5 @@
 /** Proves the exit codes of `member stop` and `member start` with real etcd. */
+// @needs etcd
 import assert from 'node:assert/strict';
 import { existsSync, rmSync } from 'node:fs';
 import { test } from 'node:test';

@@ -1,4 +1,5 @@
 /** `member install` replaces data in any state. */
+// @needs etcd
 import assert from 'node:assert/strict';
 import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

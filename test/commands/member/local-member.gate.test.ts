@@ -1,4 +1,5 @@
 /** Proves that every start passes the gate, and that one `member` command runs at a time. The members are real etcd. */
+// @needs etcd
 import assert from 'node:assert/strict';
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
