@@ -1,26 +1,46 @@
 'use strict';
-// Runs the bundle with V8's code cache, which saves parsing it on each start. The build writes the cache for its own
-// runtime, and other runtimes parse the bundle. Node's own cache would write a file on the first run.
-const { existsSync, readFileSync, writeFileSync } = require('node:fs');
+// Runs the bundle with a code cache of V8, which saves parsing it on each start.
+const { existsSync, readFileSync, statSync, writeFileSync } = require('node:fs');
+const { createRequire, enableCompileCache } = require('node:module');
 const { join } = require('node:path');
 const { Script } = require('node:vm');
 
 const cachePath = (bundle) => `${bundle}.${process.version}-${process.platform}-${process.arch}.cache`;
 
-exports.run = (bundle) => {
-  const source = readFileSync(bundle, 'utf8').replace(/^#!.*/, '');
-  const script = new Script(`(function (require, __filename, __dirname) {${source}\n})`, {
-    filename: bundle,
-    cachedData: existsSync(cachePath(bundle)) ? readFileSync(cachePath(bundle)) : undefined,
-  });
-  // The program starts its workers from `__filename`. Through etcdkit.js, they use the cache too.
-  script.runInThisContext()(require, join(__dirname, 'etcdkit.js'), __dirname);
+/** Runs the bundle, which is ASCII and starts with a `#!` line. `load` becomes its `require`. */
+function runScript(bytes, cachedData, filename, load) {
+  const script = new Script(`(function (require, __filename) {//${bytes.toString('latin1')}\n})`, { filename, cachedData });
+  // A child of the program starts from `__filename`. Through etcdkit.js, it uses the cache too.
+  script.runInThisContext()(load, join(__dirname, 'etcdkit.js'));
   return script;
+}
+
+/** Lets Node keep a cache in the user's home. A cache is code, so the home of another user is not trusted, as under sudo. */
+function enableUserCache() {
+  const home = process.env.HOME;
+  if (home && existsSync(home) && statSync(home).uid === process.geteuid())
+    enableCompileCache(join(home, '.cache/etcdkit'));
+}
+
+/** The build writes a cache for its own release of Node. Any other release writes one at its first start. */
+exports.run = (bundle) => {
+  if (existsSync(cachePath(bundle))) {
+    runScript(readFileSync(bundle), readFileSync(cachePath(bundle)), bundle, createRequire(bundle));
+  } else {
+    enableUserCache();
+    require(bundle);
+  }
 };
 
-// `node code-cache.js BUNDLE COMMAND...` writes the cache after a command, so that it includes the functions that ran.
-if (require.main === module) {
-  const [bundle] = process.argv.splice(2, 1);
-  const script = exports.run(bundle);
-  process.on('exit', () => writeFileSync(cachePath(bundle), script.createCachedData()));
-}
+/** Runs the assets of the binary, which has no cache if it was built on another architecture. */
+exports.runAssets = () => {
+  const { getAssetKeys, getRawAsset } = require('node:sea');
+  const read = (key) => (getAssetKeys().includes(key) ? Buffer.from(getRawAsset(key)) : undefined);
+  runScript(read('program'), read('cache'), 'etcdkit.cjs', require);
+};
+
+/** Writes the cache after the command of `process.argv`, so that it includes the functions that ran. */
+exports.write = (bundle, path = cachePath(bundle)) => {
+  const script = runScript(readFileSync(bundle), undefined, bundle, createRequire(bundle));
+  process.on('exit', () => writeFileSync(path, script.createCachedData()));
+};

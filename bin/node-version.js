@@ -1,11 +1,10 @@
 'use strict';
 // This file is ES5 and CommonJS, so that every Node version can parse it and print the message.
 (function (version) {
-  if (parseInt(version, 10) >= 26) return;
-  // The binary has its own Node.js.
-  if (process.getBuiltinModule && process.getBuiltinModule('node:sea').isSea()) return;
+  var parts = version.split('.');
+  if (parts[0] > 26 || (parts[0] === '26' && parts[1] >= 14)) return;
   process.stderr.write(
-    'Error: etcdkit needs Node.js 26 or later, but this is Node.js ' +
+    'Error: etcdkit needs Node.js 26.14 or later, but this is Node.js ' +
       version +
       '\n' +
       '  hint: use the etcdkit binary, which needs no Node.js\n',

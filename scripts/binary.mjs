@@ -1,7 +1,6 @@
 // Builds etcdkit as a single executable application of Node: `npm run build:binary -- [x64|arm64] [--fast]`.
 import {
   appendFileSync,
-  chmodSync,
   copyFileSync,
   cpSync,
   mkdirSync,
@@ -10,20 +9,13 @@ import {
   statSync,
   writeFileSync,
 } from 'node:fs';
-import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
-import { bundle, licensesOf } from './bundle.mjs';
+import { join, resolve } from 'node:path';
+import { writeCodeCache } from './bundle.mjs';
+import { removeLibatomic } from './libatomic.mjs';
 import { readArguments, releaseName, run, say, TAR, writeSums } from './release.mjs';
-import { ARCHITECTURES, CACHE, runtimeOf, RUNTIMES } from './runtime.mjs';
+import { ARCHITECTURES, CACHE, RUNTIME, runtimeOf } from './runtime.mjs';
 
-/** Later versions need libatomic, which a plain Debian lacks. The binary must start on a host that can install nothing. */
-const NODE_MAJOR = 24;
 const PROGRAM = 'dist/program/etcdkit.cjs';
-/** The workers of a single executable cannot run its program. A copy of all of it would cost each of them 70 MB. */
-const WORKER = join(CACHE, 'worker.cjs');
-const POSTJECT = fileURLToPath(import.meta.resolve('postject/dist/cli.js'));
-const FUSE = 'NODE_SEA_FUSE_fce680ab2cc467b6e072b8b5df1996b2';
-const CRC_ADDON = 'node_modules/@node-rs/crc32-linux-x64-gnu/crc32.linux-x64-gnu.node';
 const COMPLETIONS = { bash: 'etcdkit.bash', zsh: '_etcdkit', fish: 'etcdkit.fish' };
 const DOCUMENTS = [
   'README.md',
@@ -36,26 +28,23 @@ const DOCUMENTS = [
 ];
 const { operands, gzipLevel } = readArguments();
 
-function writeExecutable(arch, path) {
+function writeExecutable(arch, output) {
+  const node = join(runtimeOf(process.arch), 'bin/node');
+  const [config, main, cache] = ['sea.json', 'main.cjs', 'etcdkit.cache'].map((name) => join(CACHE, name));
+  writeFileSync(main, `${readFileSync('bin/code-cache.js', 'utf8')}\nexports.runAssets();\n`);
+  // A code cache is valid only on the architecture that wrote it. The one of `useCodeCache` lacks all inner functions.
   const isNative = arch === process.arch;
-  const [config, blob] = [join(CACHE, 'sea.json'), join(CACHE, 'sea.blob')];
+  if (isNative) writeCodeCache(node, resolve(PROGRAM), cache);
   const settings = {
-    main: PROGRAM,
-    output: blob,
+    main,
+    executable: join(runtimeOf(arch), 'bin/node'),
+    output,
     disableExperimentalSEAWarning: true,
-    // A code cache is valid only on the architecture that wrote it.
-    useCodeCache: isNative,
-    assets: {
-      'worker.cjs': WORKER,
-      // Node documents that addons can crash an arm64 executable that postject has modified.
-      ...(isNative && arch === 'x64' && { 'crc32.node': CRC_ADDON }),
-    },
+    assets: { program: PROGRAM, ...(isNative && { cache }) },
   };
   writeFileSync(config, JSON.stringify(settings));
-  run(join(runtimeOf(NODE_MAJOR, process.arch), 'bin/node'), ['--experimental-sea-config', config]);
-  copyFileSync(join(runtimeOf(NODE_MAJOR, arch), 'bin/node'), path);
-  chmodSync(path, 0o755);
-  run(process.execPath, [POSTJECT, path, 'NODE_SEA_BLOB', blob, '--sentinel-fuse', FUSE]);
+  run(node, ['--build-sea', config]);
+  writeFileSync(output, removeLibatomic(readFileSync(output), arch));
 }
 
 function writeArchive(arch) {
@@ -72,10 +61,9 @@ function writeArchive(arch) {
   copyFileSync('LICENSE', join(folder, 'LICENSE'));
   const notices = join(folder, 'THIRD-PARTY.txt');
   copyFileSync('dist/program/THIRD-PARTY.txt', notices);
-  appendFileSync(notices, licensesOf(['node_modules/@node-rs/crc32']));
   appendFileSync(
     notices,
-    `==== Node.js ${RUNTIMES[NODE_MAJOR].version}\n\n${readFileSync(join(runtimeOf(NODE_MAJOR, arch), 'LICENSE'), 'utf8')}`,
+    `==== Node.js ${RUNTIME.version}\n\n${readFileSync(join(runtimeOf(arch), 'LICENSE'), 'utf8')}`,
   );
   const archive = `${folder}.tar.gz`;
   run('tar', [...TAR, '-I', `gzip -n -${gzipLevel}`, '-cf', archive, '-C', 'release', name]);
@@ -94,7 +82,6 @@ if (
   process.exit(2);
 }
 mkdirSync(CACHE, { recursive: true });
-await bundle('dist/src/cli/worker.js', WORKER);
 for (const arch of architectures) writeArchive(arch);
 copyFileSync(PROGRAM, 'release/etcdkit.cjs');
 writeSums();

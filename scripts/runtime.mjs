@@ -1,4 +1,4 @@
-// Downloads the Node runtimes for the binary and for `npm run test:full -- runtimes`.
+// Downloads the release of Node that the binary contains.
 import { spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, readFileSync, renameSync, rmSync } from 'node:fs';
@@ -7,18 +7,16 @@ import { run, say } from './release.mjs';
 
 export const CACHE = 'release/.cache';
 export const ARCHITECTURES = ['x64', 'arm64'];
-/** Pinned releases by major version, with the `dist.integrity` of each npm package `node-linux-ARCH`. */
-export const RUNTIMES = {
-  24: {
-    version: '24.24.0',
-    x64: 'sha512-xYN4A7XAcYxmqIBttSk7fqc+bJzsZoID7vOkRt0Q15P21Sjc9NdoOQWk94YYs8LQNaCUhN7P0Kz0quC7Q6+/TA==',
-    arm64: 'sha512-pxQg6NSyNSbDkc/kp1M+AiVWL5piml+GwA7qVlho/cwdJ/7EHbxWGlyM4rnaDtsSN6opRIRQb3mt0tzoslDotQ==',
-  },
+/** The pinned release, with the `dist.integrity` of each npm package `node-linux-ARCH`. */
+export const RUNTIME = {
+  version: '26.15.1',
+  x64: 'sha512-82fwYN3CqtVzekJVN9X42nvUc15qwR7kfgT0+njmxH/edUbwyqicOE+8pZ0CMxFqb1lZRi6kUjpoN7JQ5fkmLQ==',
+  arm64: 'sha512-NK7EaNKQmgpHGI3bk48eZsXdgLUlg5Bj3kFw0xZqdDcNnZqlIZzcmUeR9NmMTIanFSIpVzrcTi9zOzfdFoyxFQ==',
 };
 
 /** Returns the folder with `bin/node` and `LICENSE`. Downloads and checks the runtime on first use. */
-export function runtimeOf(major, arch) {
-  const { version, [arch]: integrity } = RUNTIMES[major];
+export function runtimeOf(arch) {
+  const { version, [arch]: integrity } = RUNTIME;
   const folder = join(CACHE, `node-linux-${arch}-${version}`);
   if (existsSync(folder)) return folder;
   const name = `node-linux-${arch}@${version}`;

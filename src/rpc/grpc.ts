@@ -5,6 +5,8 @@
  * update: `client/credentials.ts`, `statusError` in `client/client-stream.ts`, `LAST_ERROR` in `client/channel.ts`, and
  * `guardStreams` in `server/transport/rpc-server.ts`.
  */
+import { disableFastCalls } from '../base/work/program.ts';
+
 export {
   CallCredentials,
   ChannelCredentials,
@@ -22,6 +24,9 @@ export {
   setLogVerbosity,
   type StatusObject,
 } from '@grpc/grpc-js';
+
+// grpc-js copies into a small buffer for each message.
+disableFastCalls();
 
 /** Returns a view of the bytes. It is the serializer of every method, because our codecs encode the messages. */
 export const asBuffer = (bytes: Uint8Array): Buffer =>

@@ -1,8 +1,8 @@
 /** Checks the files that `npm pack` selects, the library and its types in them, and the check of Node's version. */
 import assert from 'node:assert/strict';
 import { execFileSync, spawnSync } from 'node:child_process';
-import { cpSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { cpSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { test } from 'node:test';
 import { buildDatabase, put, sealed } from '../store/database-builder.ts';
 import { fixture } from '../support/fixtures.ts';
@@ -32,23 +32,27 @@ test('the package includes the docs without a dead link, and provides the progra
   const verify = [join(installed, 'bin/etcdkit.js'), 'snapshot', 'verify', fixture('snap/snap-3.6.db')];
   assert.match(execFileSync(process.execPath, verify).toString(), /GOOD/);
 
-  // The library needs the declared dependencies. It hashes a large backup in a worker, and a drill starts the program.
-  const { dependencies } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'));
-  for (const name of Object.keys(dependencies)) {
-    const link = join(cwd, 'node_modules', name);
-    mkdirSync(dirname(link), { recursive: true });
-    symlinkSync(join(ROOT, 'node_modules', name), link);
-  }
+  const manifest = JSON.parse(readFileSync(join(installed, 'package.json'), 'utf8'));
+  assert.deepEqual(
+    Object.keys(manifest).filter((name) => /dependencies$/i.test(name)),
+    ['devDependencies'],
+  );
+  const convert = ['convert', fixture('snap/snap-3.6.db'), '--to=level', '-o', 'by-program'];
+  execFileSync(process.execPath, [join(installed, 'bin/etcdkit.js'), ...convert], { cwd });
+
+  // The library hashes a large backup in a worker, a drill starts the program, and LevelDB is an addon.
   const large = Buffer.concat([buildDatabase({ records: [put(2, 'a')] }), Buffer.alloc(31 << 20)]);
   writeFileSync(join(cwd, 'large.db'), sealed(large));
   writeFileSync(
     join(cwd, 'call.mjs'),
-    `import { drill, status } from 'etcdkit';
+    `import { convert, drill, status } from 'etcdkit';
     const { verdict } = await drill(process.argv[2], { timeout: 0 });
+    await convert(process.argv[2], { to: 'level', output: 'by-library' });
     console.log((await status('large.db')).totalKey, verdict);`,
   );
   const output = execFileSync(process.execPath, ['call.mjs', fixture('snap/snap-3.6.db')], { cwd });
   assert.equal(output.toString(), '1 comes-up\n');
+  for (const name of ['by-program', 'by-library']) assert.ok(existsSync(join(cwd, name, 'CURRENT')), name);
 
   writeFileSync(
     join(cwd, 'use.mts'),
@@ -93,13 +97,17 @@ for (const program of ['bin/etcdkit.js', 'dist/program/etcdkit.cjs']) {
     for (const [version, code] of [
       ['8.17.0', 5],
       ['24.24.0', 5],
-      ['26.0.0', 0],
+      ['26.9.0', 5],
+      ['26.14.0', 0],
       ['28.1.0', 0],
     ] as const) {
       writeFileSync(preload, `Object.defineProperty(process.versions, 'node', { value: '${version}' });`);
       const { status, stderr } = spawnSync(process.execPath, ['-r', preload, join(ROOT, program), 'version']);
       assert.equal(status, code, version);
-      assert.equal(stderr.includes(`needs Node.js 26 or later, but this is Node.js ${version}`), code !== 0);
+      assert.equal(
+        stderr.includes(`needs Node.js 26.14 or later, but this is Node.js ${version}`),
+        code !== 0,
+      );
     }
   });
 }

@@ -1,6 +1,6 @@
 /** Imports the package as its users do: by name, through `exports`. */
 import assert from 'node:assert/strict';
-import { existsSync, readFileSync } from 'node:fs';
+import { globSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import type * as Library from '../../src/index.ts';
@@ -36,10 +36,10 @@ test('every file in package.json exists, including type declarations', () => {
   const paths = [
     ...Object.values<string>(exports['.']),
     ...Object.values<string>(bin),
-    ...(files as string[]).filter((pattern) => !pattern.startsWith('!')),
+    ...(files as string[]),
   ];
   assert.ok(paths.length > 5);
-  for (const path of paths) assert.ok(existsSync(join(root, path)), path);
+  for (const path of paths) assert.notEqual(globSync(path, { cwd: root }).length, 0, path);
 });
 
 test('internal modules cannot be imported', async () => {

@@ -2,7 +2,7 @@
 // @needs etcd
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
-import { copyFileSync, writeFileSync } from 'node:fs';
+import { copyFileSync, globSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { VERSION } from '../../src/version.ts';
@@ -30,6 +30,11 @@ function etcdkit(cwd: string, ...args: string[]): string {
     encoding: 'utf8',
   });
 }
+
+test('runs Node.js 26 without libatomic', (t) => {
+  assert.deepEqual(globSync('**/libatomic*', { cwd: debianPackages('arm64', PACKAGES) }), []);
+  assert.match(etcdkit(scratch(t), 'version'), /^Node\.js version: 26\./m);
+});
 
 test('restores, defragments and migrates a member from which etcd starts', async (t) => {
   const cwd = scratch(t);

@@ -8,6 +8,7 @@ import {
   chownSync,
   cpSync,
   existsSync,
+  globSync,
   mkdirSync,
   readdirSync,
   readFileSync,
@@ -81,7 +82,7 @@ test('the archive has the man page, completions and licenses, and matches SHA256
   );
   assert.match(
     readFileSync(join(installed, 'THIRD-PARTY.txt'), 'utf8'),
-    /^==== yauzl [^]*^==== Node\.js 24/m,
+    /^==== yauzl [^]*^==== Node\.js 26/m,
   );
   const checked = execFileSync('sha256sum', ['-c', 'SHA256SUMS'], { cwd: releaseFile(''), encoding: 'utf8' });
   for (const name of [`${RELEASE_NAME}.tar.gz`, 'etcdkit.cjs'])
@@ -146,22 +147,6 @@ test('hashes a large backup in a worker', (t) => {
   assert.match(etcdkit(cwd, ['snapshot', 'status', 'bad.db']).stderr, /SHA-256/);
 });
 
-test(
-  'loads the CRC addon and leaves no file of it behind',
-  { skip: process.arch !== 'x64' && 'needs x64' },
-  (t) => {
-    const cwd = workspace(t);
-    writeFileSync(
-      join(cwd, 'large.db'),
-      buildDatabase({ records: [put(2, 'a', { value: Buffer.alloc(2 << 20) })] }),
-    );
-    const { status, stderr } = etcdkit(cwd, ['hashkv', 'large.db'], { LD_DEBUG: 'files' });
-    assert.equal(status, 0);
-    assert.match(stderr, /calling init: .*crc32\.node/);
-    assert.deepEqual(readdirSync(cwd), ['backup.db', 'large.db']);
-  },
-);
-
 test('rejects the level engine with a hint', (t) => {
   const cwd = workspace(t);
   const { status, stderr } = etcdkit(cwd, ['serve', ...flagsAt('data', '--backend=level')]);
@@ -196,11 +181,15 @@ test('with only libc6, libstdc++6 and libgcc-s1, restores a directory from which
   const [cwd, root] = [workspace(t), join(scratch(t), 'root')];
   execFileSync('cp', ['-a', debianPackages('libraries', ['libc6', 'libstdc++6', 'libgcc-s1']), root]);
   mkdirSync(join(root, 'opt'));
+  assert.deepEqual(globSync('**/libatomic*', { cwd: root }), []);
+  const user = { User: `${USER}:${USER}`, Env: [], Entrypoint: ['/opt/etcdkit'] };
+  const program = { source: installed, target: '/opt', isReadOnly: true };
+  assert.match((await runInRoot(root, user, ['version'], [program])).stdout, /^Node\.js version: 26\./m);
   const ports = await freeMemberPorts();
   const peer = peerUrlOf(ports);
   const { code, stderr } = await runInRoot(
     root,
-    { User: `${USER}:${USER}`, Env: [], Entrypoint: ['/opt/etcdkit'] },
+    user,
     [
       'snapshot',
       'restore',
@@ -211,10 +200,7 @@ test('with only libc6, libstdc++6 and libgcc-s1, restores a directory from which
       `--initial-cluster=a=${peer}`,
       `--initial-advertise-peer-urls=${peer}`,
     ],
-    [
-      { source: installed, target: '/opt', isReadOnly: true },
-      { source: cwd, target: '/work' },
-    ],
+    [program, { source: cwd, target: '/work' }],
   );
   assert.equal(code, 0, stderr);
   const etcd = await startAlone('3.6', { dataDir: join(cwd, 'data'), name: 'a', ports });

@@ -1,17 +1,17 @@
 /**
  * Installs the package in each way that the guide lists, outside the checkout, as a user who is not root and has no
- * compiler. npm downloads the dependencies from its registry.
+ * compiler. Only a build from git may use npm's registry.
  */
 // @needs etcd
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
-import { cpSync, existsSync } from 'node:fs';
+import { cpSync, existsSync, globSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { VERSION } from '../../src/version.ts';
 import { skipReason } from '../oracle/etcd.ts';
 import { fixture } from '../support/fixtures.ts';
-import { sectionsOf } from '../support/pages.ts';
+import { readPage, sectionsOf } from '../support/pages.ts';
 import { createPlainUser, type PlainUser } from '../support/plain-user.ts';
 import { projectRoot } from '../support/project.ts';
 import { scratch } from '../support/scratch.ts';
@@ -110,11 +110,45 @@ describe('the npm package', { skip: skipReason('3.6') }, () => {
     assert.ok(!existsSync(join(home, 'prefix/bin/etcdkit')));
   });
 
+  /** Returns a new folder of the user. */
+  function makeFolder(name: string): string {
+    const cwd = join(home, name);
+    run(home, `node -e 'fs.mkdirSync(process.argv[1])' ${cwd}`);
+    return cwd;
+  }
+
+  test('the tarball installs offline as one package, without a script', () => {
+    const cwd = makeFolder('offline');
+    const offline = '--offline --cache=empty --registry=http://127.0.0.1:0 --foreground-scripts';
+    assert.match(
+      run(cwd, `npm install --global ${offline} ${join(clone, TARBALL)}`),
+      /^\s*added 1 package in \S+\s*$/,
+    );
+    run(cwd, `prefix/bin/etcdkit convert ${backup} --to level -o level`);
+    assert.match(run(cwd, 'prefix/bin/etcdkit verify level'), /^level: GOOD/);
+  });
+
+  for (const major of [11, 12]) {
+    test(`the README's command works with npm ${major}, and installs the dependencies once`, () => {
+      const cwd = makeFolder(`npm-${major}`);
+      run(cwd, `npm install --prefix tools npm@${major}`);
+      const settings = `PATH=${cwd}/tools/node_modules/.bin:$PATH npm_config_logs_dir=${cwd}/logs`;
+      assert.match(run(cwd, `${settings} npm --version`), new RegExp(`^${major}\\.`));
+      const [command] = /npm install [^`\n]*git\+URL/.exec(readPage('README.md'))!;
+      // The second run is an upgrade.
+      for (const count of [1, 2]) {
+        run(cwd, `${settings} ${command.replace('URL', `file://${clone}`)}`);
+        assert.match(run(cwd, `prefix/bin/etcdkit verify ${backup}`), /backup\.db: GOOD/);
+        const logs = globSync(join(cwd, 'logs/*.log')).map((path) => readFileSync(path, 'utf8'));
+        assert.equal(logs.filter((log) => /\/typescript-[\d.]+\.tgz/.test(log)).length, count);
+      }
+    });
+  }
+
   for (const [row, program] of Object.entries(PROGRAMS)) {
     for (const [index, shown] of readCommands(row).entries()) {
       test(`after ${shown}, etcd serves a restored backup`, async () => {
-        const cwd = join(home, `${row.replaceAll(' ', '-')}-${index}`);
-        run(home, `node -e 'fs.mkdirSync(process.argv[1])' ${cwd}`);
+        const cwd = makeFolder(`${row.replaceAll(' ', '-')}-${index}`);
         run(cwd, 'echo {} >package.json');
         cpSync(join(clone, TARBALL), join(cwd, TARBALL));
         const command = shown.replace('URL', `file://${clone}`);

@@ -3,7 +3,7 @@
  * with no program on PATH but Node's own and `sh`. It builds a copy of the checkout in TMPDIR.
  */
 import { spawnSync } from 'node:child_process';
-import { cpSync, readFileSync } from 'node:fs';
+import { cpSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, relative } from 'node:path';
 import { createPlainUser } from '../support/plain-user.ts';
@@ -13,8 +13,7 @@ const ROOT = projectRoot();
 const home = join(tmpdir(), 'a user');
 const checkout = join(home, 'etcdkit');
 
-const { optionalDependencies } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'));
-const addons = Object.keys(optionalDependencies).map((name) => `node_modules/${name}`);
+const addons = ['node_modules/classic-level', 'node_modules/zlib-sync'];
 const omitted = ['.git', '.hosts', 'dist', 'demo', 'release', 'test/oracle/.cache', ...addons];
 cpSync(ROOT, checkout, {
   recursive: true,

@@ -1,11 +1,13 @@
 /** Prepares a test process, before it loads its files. */
+import { readFileSync } from 'node:fs';
 import { before } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { startMeasuring } from './costs.ts';
 
-// With this, `base/work/program.ts` starts workers and children from the bundle, which loads much faster than the modules.
+// With these, `base/work/program.ts` starts workers and children from their bundles, which load much faster than the modules.
 Object.assign(globalThis, {
-  BUNDLE_PATH: fileURLToPath(new URL('../../../bin/etcdkit.js', import.meta.url)),
+  PROGRAM_PATH: fileURLToPath(new URL('../../../bin/etcdkit.js', import.meta.url)),
+  EMBEDDED_WORKERS: readFileSync(new URL('../victim/workers.json', import.meta.url), 'utf8'),
 });
 startMeasuring();
 

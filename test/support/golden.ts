@@ -229,6 +229,7 @@ function mask(text: string, work: string): string {
     .replaceAll(/^.*(?:\n {7,}(?!etcd)\S.*)+/gm, joined)
     .replaceAll(TABLE_WITH_AGES, maskAges)
     .replaceAll(work, '<work>')
+    .replaceAll(process.versions.node, '<node>')
     .replaceAll(CLOCK_REVISION, '<clock>')
     .replaceAll(/(?<=needed in <work>, of )[\d.]+ \w+(?= free)/g, '<space>')
     .replace(/\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(?:\.\d+)?(?:Z|[+-]\d\d:\d\d)/g, '<time>')

@@ -1,18 +1,21 @@
 /** The one reader of small files: settings, keys, certificates, passwords and facts. It also reads pipes. */
 import { closeSync, fstatSync, openSync, readSync } from 'node:fs';
-import { legacyHookDecode } from '@exodus/bytes/encoding-lite.js';
 import { UsageError } from '../../errors.ts';
 import { ioError } from './io-error.ts';
 
 /** Above the 10 MB that the kubelet allows for a manifest. */
 export const SMALL_FILE_BYTES_MAX = 16 << 20;
 const CHUNK_BYTES = 1 << 16;
+/** Encodings by their byte-order mark. */
+const ENCODINGS: Record<string, string> = { fffe: 'utf-16le', feff: 'utf-16be' };
 
 /** The content of each pipe, by its inode. A pipe gives it only once, but a certificate is read for each connection. */
 const drainedPipes = new Map<number, Buffer>();
 
 /** Decodes UTF-8, or the UTF-16 that a byte-order mark announces. The mark is dropped. */
-export const decodeText = (bytes: Uint8Array): string => legacyHookDecode(bytes);
+export function decodeText(bytes: Uint8Array): string {
+  return new TextDecoder(ENCODINGS[bytes.subarray(0, 2).toHex()]).decode(bytes);
+}
 
 /** Throws `usage` above {@link SMALL_FILE_BYTES_MAX}. */
 export function assertSmall(name: string, sizeBytes: number): void {

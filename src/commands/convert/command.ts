@@ -14,7 +14,7 @@ export const convertCommand = defineOperation({
   name: 'convert',
   summary: 'Convert a database or a stopped member to the other storage engine',
   detail: [
-    "bolt is etcd's database file; level is the LevelDB directory of `serve --backend level`; writing one needs the package classic-level, and room for it in TMPDIR.",
+    "bolt is etcd's database file; level is the LevelDB directory of `serve --backend level`; writing one needs the npm package of etcdkit, and room in TMPDIR.",
     'A backup or database converts to a new database. A data directory converts to a new data directory, including the WAL and raft snapshots.',
     'The input is not changed, and the result appears only after it has been verified. Checks the pages and the history while it copies; only verify checks the WAL and the other buckets.',
   ],

@@ -19,6 +19,7 @@ export async function doctor(options: DoctorOptions, context: Context): Promise<
   return toDoctorResult(replayFacts(options.facts));
 }
 
+/** @internal */
 export function toDoctorResult(diagnosis: Diagnosis): DoctorResult {
   const { cause, facts } = diagnosis;
   return {

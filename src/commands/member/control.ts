@@ -25,6 +25,7 @@ import { compareOldData } from './rescue-check.ts';
 /** The time that a running member gets to find its leader. */
 const ELECTION_MS = 30_000;
 
+/** @internal */
 export function describePlan(
   member: LocalMember,
   steps: MemberStep[],
@@ -49,7 +50,7 @@ function classifyState({ facts, members, absent, quorum }: ClusterModel): Member
   return votersIn(members).length - absent.length < quorum ? 'waiting' : 'running';
 }
 
-/** Throws `member.refused` unless this process can stop and start the etcd of the host. */
+/** Throws `member.refused` unless this process can stop and start the etcd of the host. @internal */
 export function assertControllable(member: LocalMember, verb: string): void {
   const { host } = member;
   const obstacle = host.root.isForeign ? 'the files are those of another machine' : describeUnmanaged(host);
@@ -57,6 +58,7 @@ export function assertControllable(member: LocalMember, verb: string): void {
   member.assertRoot();
 }
 
+/** @internal */
 export const describeStop = ({ host }: LocalMember): MemberStep<'stop'> => ({
   id: 'stop',
   text: `stop etcd${host.kind === 'kubeadm' ? ' and the control plane' : ''}, also for the next reboot`,
@@ -84,14 +86,14 @@ function assertVoter({ model: { facts, entry } }: LocalMember): void {
   );
 }
 
-/** Starts etcd, and waits until it serves or lacks a quorum. With a quorum, it also waits for the API server of kubeadm. */
+/** Starts etcd, and waits until it serves or lacks a quorum. With a quorum, it also waits for the API server of kubeadm. @internal */
 export async function startAndWait(member: LocalMember): Promise<void> {
   await member.start(describeUnstarted);
   assertVoter(member);
   await member.waitForApi();
 }
 
-/** Returns whether a start has nothing left to do. Throws if etcd runs, and neither serves nor waits for its peers. */
+/** Returns whether a start has nothing left to do. Throws if etcd runs, and neither serves nor waits for its peers. @internal */
 export async function isStarted(member: LocalMember): Promise<boolean> {
   const { isRunning, host } = member.model.facts;
   if (!isRunning || listLeftovers(host).length > 0) return false;

@@ -57,7 +57,7 @@ export interface ServeOptions extends Pick<RunOptions, 'onNotice' | 'timeout' | 
   clientCertAuth?: boolean | undefined;
   /** Behaves like this version of etcd, such as `3.5`. Defaults to that of the data. */
   emulate?: string | undefined;
-  /** Storage engine of a new data directory. `level` needs the package classic-level. */
+  /** Storage engine of a new data directory. */
   backend?: 'bolt' | 'level' | undefined;
   /** Raises the alarm NOSPACE at this size of the database. Defaults to 2 GiB. */
   quotaBackendBytes?: number | undefined;

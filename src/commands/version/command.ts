@@ -11,6 +11,6 @@ export const version = defineCommand({
   isInEtcdutl: true,
   formats: ['simple', 'json'],
   unusedFlags: WORK_FLAG_NAMES,
-  examples: [['version', 'print the versions of etcdkit and of the etcd API']],
+  examples: [['version', 'print the versions of etcdkit, the etcd API and Node.js']],
   run: printVersion,
 });

@@ -120,9 +120,14 @@ export const USED_FLAGS = {
     default: 'new',
   }),
 
-  backend: used(STORAGE, 'text', 'Select the storage engine; level needs classic-level (default: detected)', {
-    words: ['bolt', 'level'],
-  }),
+  backend: used(
+    STORAGE,
+    'text',
+    'Select the storage engine; level needs the npm package (default: detected)',
+    {
+      words: ['bolt', 'level'],
+    },
+  ),
   'snapshot-count': used(STORAGE, 'integer', 'Write a raft snapshot after this many entries', {
     min: 0,
     default: '10000',

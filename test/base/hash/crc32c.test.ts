@@ -17,7 +17,6 @@ test('matches known values', () => {
 });
 
 test('matches the portable implementation on long inputs', async () => {
-  // The first megabyte loads the addon.
   const first = new Uint8Array(1 << 20).fill(7);
   assert.equal(crc32c(first), portable.buf(first) >>> 0);
   await fc.assert(

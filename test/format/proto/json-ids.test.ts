@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { inspect } from 'node:util';
 import { CorruptError } from '../../../src/errors.ts';
 import { type JsonValue, parseJson, stringifyJson } from '../../../src/format/proto/json-ids.ts';
 import * as fc from '../../support/fast-check.ts';
@@ -71,8 +72,8 @@ test('returns a value or throws CorruptError for any bytes, and limits depth', a
       }
     }),
   );
-  assert.throws(() => parseJson('['.repeat(100_000)), /exceeded max depth/);
-  assert.throws(() => parseJson('{"a":'.repeat(100_000)), /exceeded max depth/);
+  assert.throws(() => parseJson('['.repeat(100_000)), { code: 'json.malformed' });
+  assert.throws(() => parseJson('{"a":'.repeat(100_000) + 1 + '}'.repeat(100_000)), /exceeded max depth/);
 });
 
 test('keeps the last duplicate key and treats __proto__ as an ordinary key', () => {
@@ -101,8 +102,13 @@ test('parses numbers beyond the range of a double', () => {
 
 test('describes a fault without the text around it or a control character', () => {
   assert.throws(() => parseJson('{"password":"secret\u001b"}'), {
-    message: String.raw`JSON: Invalid character '\u001b' at position 19`,
+    message: 'JSON: Bad control character in string literal in JSON at position 19',
   });
+  for (const text of ['{"password":secret}', 'secret in JSON at position 1', '["secret",]'])
+    assert.throws(
+      () => parseJson(text),
+      (error) => !inspect(error).includes('secret'),
+    );
 });
 
 test('escapes strings like Go', async () => {

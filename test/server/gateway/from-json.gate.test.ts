@@ -152,7 +152,7 @@ test('parses 64-bit integers', () => {
     'true',
     '15e-1',
     '"0x1"',
-    '{"isLosslessNumber":true,"value":"1"}',
+    '{"text":"1"}',
     '1e99999999999',
   ])
     assert.match(
