@@ -91,7 +91,7 @@ function parseCluster(text: string): Map<string, string[]> {
     if (part === '') continue;
     const equals = part.indexOf('=');
     const name = equals < 0 ? part : part.slice(0, equals);
-    given.set(name, [...(given.get(name) ?? []), equals < 0 ? '' : part.slice(equals + 1)]);
+    given.getOrInsert(name, []).push(equals < 0 ? '' : part.slice(equals + 1));
   }
   return new Map([...given].map(([name, urls]) => [name, parseList(urls)]));
 }

@@ -51,9 +51,8 @@ export function groupMemberFiles(directory: string, walDir: string | undefined):
     const pattern = PATTERNS[kind];
     const name = used?.name ?? relative(directory, pattern ? join(dirname(path), pattern) : path);
     const key = `${used?.use}: ${name}`;
-    const group = groups.get(key) ?? { name, use: used?.use ?? 'unused', path, sizeBytes: 0 };
+    const group = groups.getOrInsert(key, { name, use: used?.use ?? 'unused', path, sizeBytes: 0 });
     group.sizeBytes += isDirectory || !used ? treeSize(path) : sizeBytes;
-    groups.set(key, group);
   }
   const taking = [...groups.values()].filter(({ sizeBytes }) => sizeBytes > 0);
   return taking.sort((a, b) => b.sizeBytes - a.sizeBytes);

@@ -44,7 +44,7 @@ export class Reapplication {
       if (rejection.restriction === 'alarm' && !request.range) this.#refusedByAlarm ??= entry;
     } else if (rejection) {
       for (const lease of listLeaseIds({ ...(put && { requestPut: put }), ...(txn && { requestTxn: txn }) }))
-        if (!this.#putByLease.has(lease)) this.#putByLease.set(lease, entry);
+        this.#putByLease.getOrInsert(lease, entry);
     } else if (leaseRevoke) this.#revoked.add(leaseRevoke.id);
     else if (leaseGrant) {
       this.#unstable ??= this.#putByLease.get(leaseGrant.id);

@@ -109,6 +109,6 @@ function readSocketOwners(): Map<string, Set<number>> {
   const owners = new Map<string, Set<number>>();
   for (const pid of listPids())
     for (const { target } of listOpenFiles(pid))
-      if (target.startsWith('socket:[')) owners.set(target, (owners.get(target) ?? new Set()).add(pid));
+      if (target.startsWith('socket:[')) owners.getOrInsert(target, new Set()).add(pid);
   return owners;
 }

@@ -126,7 +126,7 @@ async function checkParts(
       const digest = bytes
         ? createHash('sha256').update(bytes).digest()
         : await startSha256({ path: join(directory, name), length: size }).result;
-      const actual = Buffer.from(digest).toString('hex');
+      const actual = digest.toHex();
       if (actual === sha256) intactNames.add(name);
       else found(name, `is not what was bundled: its SHA-256 is ${actual}, not ${sha256}`);
     }

@@ -115,9 +115,12 @@ export function spaceNeeds(
   const add = (path: string, bytes: number): void => {
     const at = nearestExisting(path);
     const { dev } = statSync(at);
-    const need = needs.get(dev) ?? { path: at, neededBytes: 0, freeBytes: freeSpace(at) };
+    const need = needs.getOrInsertComputed(dev, () => ({
+      path: at,
+      neededBytes: 0,
+      freeBytes: freeSpace(at),
+    }));
     need.neededBytes += bytes;
-    needs.set(dev, need);
   };
   for (const { target } of members) {
     add(target.dataDir, databaseBytes);

@@ -2,7 +2,6 @@
  * Finds a point that the input has compacted. It lies in the history of a backup, or in the entries of the input's WAL
  * that follow one. The planner applies those entries without their compactions, so the result has every revision since.
  */
-import { disposableList } from '../base/closing.ts';
 import { compareBytes } from '../base/bytes/order.ts';
 import { Pacer } from '../base/work/pacer.ts';
 import { schemaOfView } from '../datadir/schema-reader.ts';
@@ -60,18 +59,17 @@ interface Search extends PastRequest {
 export async function findPast(input: OpenedInput, request: PastRequest): Promise<Past> {
   const { context } = input;
   const { signal, progress, notice } = context;
-  const held = disposableList<Disposable>();
-  const hold = <T extends Disposable>(item: T): T => (held.unshift(item), item);
+  const held = new DisposableStack();
   try {
     const { walDir } = input.files;
     const isCopied = walDir !== undefined && input.isLocked();
     const wal = isCopied
-      ? hold(await openRunningCopy(input))
+      ? held.use(await openRunningCopy(input))
       : walDir === undefined
         ? undefined
         : new OpenedInput(walDir, {}, context);
     const pacer = new Pacer({ signal, progress: progress?.('reading the history', { isPreparation: true }) });
-    const facts = hold(new InputFacts(pacer));
+    const facts = held.use(new InputFacts(pacer));
     const search = { ...request, wal, facts, misses: new Misses(input.name, request, pacer) };
     const clusterId =
       wal && (await RecoveryInputs.read([wal], facts)).wals[0]?.wal.reader.metadata?.clusterId;
@@ -85,7 +83,7 @@ export async function findPast(input: OpenedInput, request: PastRequest): Promis
         if (!backup.isFile)
           throw new CorruptError('kind.unknown', `it is a ${backup.kind}, and not a backup`);
         const outcome = await tryBase(backup, { ...search, until });
-        if (typeof outcome === 'object') hold(backup);
+        if (typeof outcome === 'object') held.use(backup);
         else backup[Symbol.dispose]();
         return outcome;
       } catch (error) {
@@ -115,9 +113,9 @@ export async function findPast(input: OpenedInput, request: PastRequest): Promis
       outcome = await findOldestContinued([...tooNew, ...later], (path) => tryPath(path, undefined));
     else if (typeof outcome !== 'object' && wal && first[0]) outcome = await tryPath(first[0], until);
     if (typeof outcome !== 'object') throw await search.misses.toError();
-    return { ...outcome, [Symbol.dispose]: () => held[Symbol.dispose]() };
+    return { ...outcome, [Symbol.dispose]: () => held.dispose() };
   } catch (error) {
-    held[Symbol.dispose]();
+    held.dispose();
     throw error;
   }
 }

@@ -26,7 +26,7 @@ export function findReapplied(
   for (const entry of entries) {
     const op = writeIn(entry);
     const puts = (op ? flatten(op) : []).flatMap(({ requestPut }) => requestPut ?? []);
-    for (const { lease } of puts) if (!firstUses.has(lease)) firstUses.set(lease, entry.index);
+    for (const { lease } of puts) firstUses.getOrInsert(lease, entry.index);
     const { leaseGrant, leaseRevoke, alarm } = requestIn(entry) ?? {};
     const isStored = leaseGrant !== undefined && rows.get('lease', leaseKey(leaseGrant.id)) !== undefined;
     const grows = puts.length > 0 || (leaseGrant && !isStored);

@@ -127,8 +127,7 @@ const EXAMPLES_MAX = 10;
 export function groupByUncertainty(keys: Iterable<AffectedKey>): AffectedGroup[] {
   const groups = new Map<Uncertainty, AffectedGroup>();
   for (const key of distinct(keys)) {
-    const group = groups.get(key.doubt) ?? { doubt: key.doubt, count: 0, examples: [] };
-    groups.set(key.doubt, group);
+    const group = groups.getOrInsert(key.doubt, { doubt: key.doubt, count: 0, examples: [] });
     if (group.count++ < EXAMPLES_MAX) group.examples.push(key);
   }
   return [...groups.values()];

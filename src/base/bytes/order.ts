@@ -107,7 +107,7 @@ export function showBytes(bytes: Uint8Array): string {
   const shown = bytes.subarray(0, LONGEST_SHOWN);
   const rest = bytes.length > LONGEST_SHOWN ? `… (${bytes.length} bytes)` : '';
   for (const byte of shown) {
-    if (byte < 0x20 || byte > 0x7e) return `0x${Buffer.from(shown).toString('hex')}${rest}`;
+    if (byte < 0x20 || byte > 0x7e) return `0x${shown.toHex()}${rest}`;
   }
   return `${JSON.stringify(Buffer.from(shown).toString('latin1'))}${rest}`;
 }

@@ -60,7 +60,7 @@ export function isPrintable(bytes: Uint8Array): boolean {
 
 /** Returns `bytes` as text if it is printable, otherwise as hex. */
 export function readable(bytes: Uint8Array): string {
-  return isPrintable(bytes) ? utf8(bytes) : Buffer.from(bytes).toString('hex');
+  return isPrintable(bytes) ? utf8(bytes) : bytes.toHex();
 }
 
 /** Quotes `bytes` like Go's `%q`. */

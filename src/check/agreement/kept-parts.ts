@@ -67,8 +67,7 @@ export class KeptParts {
       if (revision <= after || previous?.version !== version - 1) return;
       for (const part of ['value', 'lease'] as const) {
         if (current[part] === previous[part]) continue;
-        const ofKey = changes.get(key) ?? new Map<string, Change>();
-        changes.set(key, ofKey.set(`${part} ${current[part]}`, { part, revision }));
+        changes.getOrInsert(key, new Map()).set(`${part} ${current[part]}`, { part, revision });
       }
     });
     return changes;

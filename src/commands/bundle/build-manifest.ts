@@ -194,7 +194,7 @@ class Hashing {
       const { size: sizeBytes, modifiedNs } = source;
       this.newestMs = Math.max(this.newestMs, Number(modifiedNs / 1_000_000n));
       this.#pending = startSha256({ path, length: sizeBytes });
-      const sha256 = Buffer.from(await this.#pending.result).toString('hex');
+      const sha256 = (await this.#pending.result).toHex();
       if (this.#isStopped) break;
       parts.push({ name, path, sizeBytes, sha256, cut: cuts?.get(basename(name)) });
     }

@@ -87,9 +87,8 @@ class Differences {
         return;
       }
     }
-    const parted = this.#keys.get(key) ?? { key, ours: undefined, theirs: undefined };
+    const parted = this.#keys.getOrInsert(key, { key, ours: undefined, theirs: undefined });
     parted[side] ??= records.change();
-    this.#keys.set(key, parted);
   }
 
   #begin(revision: number): void {

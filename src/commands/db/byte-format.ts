@@ -39,5 +39,5 @@ export function* quotedParts(bytes: Uint8Array): Generator<string> {
 }
 
 function* hexParts(bytes: Uint8Array): Generator<string> {
-  for (const piece of pieces(bytes)) yield Buffer.from(piece).toString('hex');
+  for (const piece of pieces(bytes)) yield piece.toHex();
 }

@@ -68,7 +68,7 @@ const DECODERS: Readonly<Record<string, Decoder>> = {
   lease(key, value) {
     if (key.length !== 8)
       throw new CorruptError('schema.lease', `the lease id has ${key.length} bytes, expected 8`);
-    const id = Buffer.from(key).toString('hex');
+    const id = key.toHex();
     const { ttl, remainingTtl } = lease.decode(value);
     return {
       text: [`lease ID=${id}, TTL=${ttl}s, remaining TTL=${remainingTtl}s`],

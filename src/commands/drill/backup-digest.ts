@@ -32,7 +32,7 @@ export class BackupDigest implements Disposable {
   async read(): Promise<string | null> {
     if (!this.#ofFile) return this.#ofStream;
     try {
-      return Buffer.from(await this.#ofFile.result).toString('hex');
+      return (await this.#ofFile.result).toHex();
     } catch (error) {
       if (error instanceof ToolError && error.code !== 'interrupted') return null;
       throw error;

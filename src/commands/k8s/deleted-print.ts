@@ -146,10 +146,9 @@ interface NamespaceIncidents {
 function summarizeNamespaces(shown: readonly Incident[]): Map<string | null, NamespaceIncidents> {
   const namespaces = new Map<string | null, NamespaceIncidents>();
   for (const { namespace, wholeNamespace, revision } of shown) {
-    const facts = namespaces.get(namespace) ?? { wholeCount: 0, partRevisionMin: Infinity };
+    const facts = namespaces.getOrInsert(namespace, { wholeCount: 0, partRevisionMin: Infinity });
     if (wholeNamespace) facts.wholeCount++;
     else facts.partRevisionMin = Math.min(facts.partRevisionMin, revision);
-    namespaces.set(namespace, facts);
   }
   return namespaces;
 }

@@ -55,9 +55,8 @@ export class RevertWriter {
   addRemoved({ place, before }: ObjectPair): string | undefined {
     const reason = reasonToLeaveOut(before ?? { metadata: { name: place.name } }, place, { isDeleted: true });
     if (reason !== undefined) return reason;
-    const names = this.#removed.get(place.namespace) ?? [];
+    const names = this.#removed.getOrInsert(place.namespace, []);
     names.push(`${qualifiedName(place)}/${place.name}`);
-    this.#removed.set(place.namespace, names);
     return undefined;
   }
 

@@ -95,8 +95,7 @@ export class Selection {
   resolve({ state }: Pick<KubeObjects, 'state'>, { resources, unreadable }: Catalog): void {
     for (const { word, name } of this.#terms) {
       const found = resolveResources(word, [...resources.values()]);
-      for (const key of found.map(qualifiedName))
-        this.#names.set(key, [...(this.#names.get(key) ?? []), name]);
+      for (const key of found.map(qualifiedName)) this.#names.getOrInsert(key, []).push(name);
       if (found.length > 0) continue;
       if (unreadable.size > 0)
         throw new CorruptError('kube.kind', `cannot resolve ${JSON.stringify(word)}: a CRD is unreadable`, {

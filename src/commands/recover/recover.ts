@@ -204,7 +204,7 @@ export async function runRecover(
     warnings: [...report.warnings, ...report.losses.map(({ message }) => message)],
     output: backup?.path ?? null,
     sizeBytes: backup?.sizeBytes ?? null,
-    sha256: backup ? Buffer.from(backup.sha256).toString('hex') : null,
+    sha256: backup ? backup.sha256.toHex() : null,
     tookMs: Math.round(report.tookMs),
   };
 }

@@ -136,7 +136,7 @@ async function hashInput(input: OpenedInput): Promise<NonNullable<Figures['diges
   using source = openFile(path);
   using hashing = startSha256({ path, length: source.size });
   return {
-    sha256: Buffer.from(await hashing.result).toString('hex'),
+    sha256: (await hashing.result).toHex(),
     subject: given === undefined ? 'database' : 'file',
   };
 }

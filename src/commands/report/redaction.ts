@@ -53,10 +53,8 @@ export class Redaction {
     if (name === '') return `(no ${type})`;
     if (name === CLUSTER_WIDE || name === NO_OBJECT || (type === 'kind' && KINDS.has(name))) return name;
     if (this.#isShown(type, name)) return toLabel(name);
-    const numbers = this.#numbers.get(type) ?? new Map<string, number>();
-    this.#numbers.set(type, numbers);
-    if (!numbers.has(name)) numbers.set(name, numbers.size + 1);
-    const number = `${type} ${numbers.get(name)}`;
+    const numbers = this.#numbers.getOrInsert(type, new Map<string, number>());
+    const number = `${type} ${numbers.getOrInsert(name, numbers.size + 1)}`;
     const prefix = type === 'key' || type === 'prefix' ? this.#findSharedPrefix(name) : '';
     return prefix === '' ? number : `${toLabel(prefix)}… (${number})`;
   }

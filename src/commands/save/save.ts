@@ -41,7 +41,7 @@ export async function save(options: SaveOptions, context: Context): Promise<Save
     storageVersion: fetched.serverVersion ?? null,
     sizeBytes: fetched.sizeBytes,
     hash: null,
-    sha256: Buffer.from(fetched.sha256).toString('hex'),
+    sha256: fetched.sha256.toHex(),
     replay: null,
     warnings: fetched.warnings,
     tookMs: Math.round(fetched.tookMs),

@@ -66,7 +66,7 @@ export async function saveSnapshot(
     storageVersion: null,
     sizeBytes: written.sizeBytes,
     hash: written.hash,
-    sha256: Buffer.from(written.sha256).toString('hex'),
+    sha256: written.sha256.toHex(),
     replay: summarizeReplay(recovery),
     warnings: [...report.warnings, ...describeLosses(report), ...describePeers(recovery.memberCount)],
     tookMs: Math.round(performance.now() - began),

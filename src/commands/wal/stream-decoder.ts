@@ -41,7 +41,7 @@ export class StreamDecoder {
   async decode(data: Uint8Array): Promise<DecodedLine> {
     const { stdin } = this.#child;
     for (let at = 0; at < data.length; at += PIECE_SIZE) {
-      const piece = Buffer.from(data.subarray(at, at + PIECE_SIZE)).toString('hex');
+      const piece = data.subarray(at, at + PIECE_SIZE).toHex();
       if (stdin.write(piece)) continue;
       // Wait with `stdin.once`, because `once` from node:events would throw if the decoder closed its stdin.
       const drained = new Promise((resolve) => stdin.once('drain', resolve));

@@ -40,6 +40,6 @@ export type WrapperName = keyof typeof WRAPPERS;
 
 /** Returns the wrapper of a file that begins with `start`, if it has one. */
 export function wrapperOf(start: Uint8Array): WrapperName | undefined {
-  const hex = Buffer.from(start.subarray(0, START_SIZE)).toString('hex');
+  const hex = start.subarray(0, START_SIZE).toHex();
   return (Object.keys(WRAPPERS) as WrapperName[]).find((name) => WRAPPERS[name].start.test(hex));
 }

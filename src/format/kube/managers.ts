@@ -81,15 +81,9 @@ function findItem(
 ): JsonObject | undefined {
   const names = Object.keys(wanted).sort();
   const identify = (item: JsonObject): string => stringifyJson(names.map((name) => ({ value: item[name] })));
-  const ofList = indexes.get(list) ?? new Map<string, Map<string, JsonObject>>();
-  const selector = stringifyJson(names);
-  const index =
-    ofList.get(selector) ??
-    new Map(
-      itemsOf(list)
-        .toReversed()
-        .map((item) => [identify(item), item]),
-    );
-  indexes.set(list, ofList.set(selector, index));
+  const index = indexes.getOrInsert(list, new Map()).getOrInsertComputed(stringifyJson(names), () => {
+    const items = itemsOf(list).toReversed();
+    return new Map(items.map((item) => [identify(item), item]));
+  });
   return index.get(identify(wanted));
 }

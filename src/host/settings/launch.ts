@@ -158,7 +158,7 @@ export function initialMembersOf(settings: EtcdSettings): Map<string, string[]> 
   const members = new Map<string, string[]>();
   for (const item of settingList(settings, 'initial-cluster')) {
     const [name = '', url = ''] = item.split('=');
-    members.set(name, [...(members.get(name) ?? []), url]);
+    members.getOrInsert(name, []).push(url);
   }
   const own = settingList(settings, 'initial-advertise-peer-urls');
   return members.size > 0 ? members : members.set(settingText(settings, 'name'), own);

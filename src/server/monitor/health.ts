@@ -47,10 +47,9 @@ export async function runChecks(
 }
 
 function count(stats: HealthStats, key: string, isGood: boolean): void {
-  const counts = stats.checks.get(key) ?? { isGood, success: 0, error: 0 };
+  const counts = stats.checks.getOrInsert(key, { isGood, success: 0, error: 0 });
   counts.isGood = isGood;
   counts[isGood ? 'success' : 'error']++;
-  stats.checks.set(key, counts);
 }
 
 function alarmProblem(alarms: readonly ActiveAlarm[], type: ActiveAlarm['type']): string | undefined {

@@ -43,9 +43,7 @@ export class RequestStats {
 
   of(type: RequestName | 'readonlyTxn' | undefined): Durations {
     const name = type ?? 'unknown';
-    let known = this.types.get(name);
-    if (!known) this.types.set(name, (known = new Durations(doublingBounds(0.001, 14))));
-    return known;
+    return this.types.getOrInsertComputed(name, () => new Durations(doublingBounds(0.001, 14)));
   }
 }
 

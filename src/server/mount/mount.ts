@@ -40,7 +40,6 @@ import { assertUndamaged } from '../../check/undamaged.ts';
 import { assertExact, type MemberRows, planMember } from '../../recovery/member-state.ts';
 import { findPast } from '../../recovery/past.ts';
 import { placePoint, type Span } from '../../recovery/past-search.ts';
-import { disposableList } from '../../base/closing.ts';
 import type { EffectiveWal } from '../../datadir/effective-wal.ts';
 import { MountBackend } from './mount-backend.ts';
 import { MountCore } from './mount-core.ts';
@@ -76,7 +75,8 @@ export async function openMountable(
   );
   const pacer = new Pacer({ signal });
   const backups = target.backups ?? (input.name === inputDisplayName(path) ? undefined : path);
-  const held = disposableList<Disposable>(input);
+  const held = new DisposableStack();
+  held.use(input);
   try {
     const isBypassed = backups !== undefined && input.files.walDir !== undefined && input.isLocked();
     if (!isBypassed) assertStopped(input);
@@ -86,23 +86,23 @@ export async function openMountable(
     let member: MemberRows | undefined;
     if (input.files.walDir !== undefined && !isBypassed) {
       const plan = await planMember([input], { ignoreClusterId, targetVersion }, pacer);
-      held.unshift(plan);
+      held.use(plan);
       assertExact(plan);
       member = plan;
     }
     const file = member || isBypassed ? undefined : await openUndamaged(input.path, pacer);
-    if (file) held.unshift(file);
+    held.use(file);
     const own = isBypassed ? undefined : toSpan(member?.rows ?? new BoltView(file!.source), member?.wal);
     if (backups !== undefined && until && (!own || (await placePoint(until, own, pacer)) === 'later')) {
       const past = await findPast(input, { backups, until, own, isFolder: backups === path });
-      held.unshift(past);
+      held.use(past);
       notice(`reading the history from ${past.origin}`);
       member = past;
     }
     const database = member?.database ?? file!;
-    return { input, database: { ...database, close: () => held[Symbol.dispose]() }, member };
+    return { input, database: { ...database, close: () => held.dispose() }, member };
   } catch (error) {
-    held[Symbol.dispose]();
+    held.dispose();
     throw input.withDisplayPaths(error);
   }
 }

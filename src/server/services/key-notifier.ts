@@ -37,8 +37,7 @@ export class KeyNotifier {
   }
 
   #followKey(key: string, listener: KeyListener): () => void {
-    const listeners = this.#byKey.get(key) ?? new Set();
-    this.#byKey.set(key, listeners.add(listener));
+    const listeners = this.#byKey.getOrInsert(key, new Set()).add(listener);
     return () => {
       listeners.delete(listener);
       if (listeners.size === 0 && this.#byKey.get(key) === listeners) this.#byKey.delete(key);

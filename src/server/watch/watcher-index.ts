@@ -35,11 +35,7 @@ export class WatcherIndex<W extends { readonly range: WatchRange }> {
 
   add(watcher: W): void {
     const { key, end } = watcher.range;
-    let groups = this.#keys;
-    if (end !== undefined) {
-      groups = this.#ranges.get(key) ?? new Map();
-      this.#ranges.set(key, groups);
-    }
+    const groups = end === undefined ? this.#keys : this.#ranges.getOrInsert(key, new Map());
     let group = groups.get(end ?? key);
     if (!group) {
       group = { key, end, members: new Set() };

@@ -77,10 +77,9 @@ export function storageVersionEdits(version: MinorVersion): Edits {
 
 /** Sets a row, or deletes it if `value` is undefined. */
 export function setRow(edits: Edits, bucket: BucketName, key: string, value: Uint8Array | undefined): void {
-  const edit: BucketEdit = edits.get(bucket) ?? {};
+  const edit: BucketEdit = edits.getOrInsert(bucket, {});
   edit.rows ??= new Map();
   edit.rows.set(key, value);
-  edits.set(bucket, edit);
 }
 
 /** Merges edits. Later ones take precedence. */

@@ -199,8 +199,7 @@ function alarmOf(row: Row): AlarmMember {
 }
 
 function flagOf(value: Uint8Array): boolean {
-  if (value.length !== 1 || value[0]! > 1)
-    throw malformed(`the flag is ${Buffer.from(value).toString('hex')}`);
+  if (value.length !== 1 || value[0]! > 1) throw malformed(`the flag is ${value.toHex()}`);
   return value[0] === 1;
 }
 

@@ -134,7 +134,7 @@ function groupedLines(
   const groups = new Map<string, Set<string>>();
   for (const { path, certificate, isAuthority } of found) {
     const text = describe(certificate);
-    groups.set(text, (groups.get(text) ?? new Set()).add(isAuthority ? `the CA in ${path}` : path));
+    groups.getOrInsert(text, new Set()).add(isAuthority ? `the CA in ${path}` : path);
   }
   return Array.from(groups, ([text, paths]) => `${text}: ${[...paths].join(', ')}`);
 }
