@@ -30,7 +30,7 @@ function mapAt(name: string, minute: number): { key: Buffer; value: Buffer } {
 test('reads times between backups, and says where the WAL ends', { skip: skipReason('3.6') }, async (t) => {
   const root = scratch(t);
   const [dataDir, folder] = [join(root, 'data'), join(root, 'backups')];
-  const options = { dataDir, snapshotCount: 10, args: ['--max-wals=1'], unsafeNoFsync: true };
+  const options = { dataDir, snapshotCount: 10, unsafeNoFsync: true };
   let server = await startAlone('3.6', options);
   endAfter(t, () => server);
   const client = new Client({ endpoints: [server.endpoint], callTimeoutMs: 60_000 });
@@ -143,9 +143,9 @@ test('reads times between backups, and says where the WAL ends', { skip: skipRea
     }
   });
 
-  // etcd purges at its start, and then only every 30 seconds.
+  // etcd purges at its start, and then every 30 seconds. So only this start may have the limit.
   await server.stop();
-  server = await startAlone('3.6', options);
+  server = await startAlone('3.6', { ...options, args: ['--max-wals=1'] });
   const walDir = join(dataDir, 'member', 'wal');
   await until(() => !readdirSync(walDir).some((name) => name.startsWith('0000000000000000-')));
 
