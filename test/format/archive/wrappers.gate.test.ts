@@ -8,7 +8,7 @@ import { decryptAge, startEncryption } from '../../../src/format/archive/age.ts'
 import { ChunkReader } from '../../../src/format/archive/chunk-reader.ts';
 import { partsOf, tarOf } from '../../support/archives.ts';
 import { readFixture } from '../../support/fixtures.ts';
-import { encrypted, IDENTITY } from '../../support/layouts.ts';
+import { encrypted, IDENTITY, RECIPIENT } from '../../support/layouts.ts';
 
 const BACKUP = readFixture('snap/snap-3.6.db');
 const ZSTD = readFixture('wrappers/snap.zst');
@@ -65,7 +65,7 @@ test('reads LZW without a leading clear code', async () => {
 });
 
 test('yields every chunk of age before a damaged one', async () => {
-  const { encrypt, identity } = await startEncryption([]);
+  const { encrypt, identity } = await startEncryption([RECIPIENT]);
   const file = await buffer(encrypt(Readable.from([Buffer.alloc(7 << 16, 1)])));
   let size = 0;
   const input = new ChunkReader(Readable.from([file.subarray(0, -1)]));
@@ -78,7 +78,7 @@ test('yields every chunk of age before a damaged one', async () => {
 
 test('decrypts age of every length around a chunk, and rejects a cut or an addition there', async () => {
   for (const sizeBytes of [0, 1, (1 << 16) - 1, 1 << 16, (1 << 16) + 1, 2 << 16]) {
-    const { encrypt, identity } = await startEncryption([]);
+    const { encrypt, identity } = await startEncryption([RECIPIENT]);
     const content = Buffer.alloc(sizeBytes, 'content');
     const file = await buffer(encrypt(Readable.from([content])));
     const archive = { identities: [identity], corrupt: () => new CorruptError('bundle.age', 'damaged') };
