@@ -97,7 +97,7 @@ export const CODES = {
   'bolt.key': ['tree', 'a key or value is larger than bbolt allows'],
   'bolt.not-found': ['call', 'a bucket, key, page or element does not exist'],
 
-  'level.unavailable': ['level', 'the package classic-level, which the engine level needs, is not installed'],
+  'level.unavailable': ['level', 'the package classic-level, which the engine level needs, cannot be loaded'],
   'level.damaged': ['level', 'LevelDB reports damage in its files'],
   'level.current': ['level', 'the file CURRENT of a LevelDB names no manifest'],
   'level.manifest': ['level', 'the manifest of a LevelDB is malformed or incomplete'],

@@ -72,7 +72,7 @@ describe('the CLI without node_modules', () => {
     const advertised = '--advertise-client-urls=http://127.0.0.1:2379';
     const { code, stderr } = await outcomeOf(bare, [...args, advertised, '--backend=level']);
     assert.equal(code, 5, stderr);
-    assert.match(stderr, /classic-level, which is missing[^]*hint: build the npm package/);
+    assert.match(stderr, /classic-level, which is missing[^]*hint: install the npm package/);
     assert.ok(!existsSync(join(dataDir, 'member', 'snap', 'db')));
   });
 
@@ -86,7 +86,7 @@ describe('the CLI without node_modules', () => {
       join(folder, 'new'),
     ]);
     assert.equal(code, 5, stderr);
-    assert.match(stderr, /classic-level, which is missing[^]*hint: build the npm package/);
+    assert.match(stderr, /classic-level, which is missing[^]*hint: install the npm package/);
     assert.deepEqual(readdirSync(folder), []);
   });
 

@@ -4,10 +4,11 @@
  */
 // @needs etcd
 import assert from 'node:assert/strict';
-import { execFileSync } from 'node:child_process';
+import { execFile, execFileSync } from 'node:child_process';
 import { cpSync, existsSync, globSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
+import { promisify } from 'node:util';
 import { VERSION } from '../../src/version.ts';
 import { skipReason } from '../oracle/etcd.ts';
 import { fixture } from '../support/fixtures.ts';
@@ -65,21 +66,17 @@ describe('the npm package', { skip: skipReason('3.6') }, () => {
   let user: PlainUser;
 
   /** Runs a command of the user, and returns all its output. Global packages go to `prefix` in `cwd`. */
-  function run(cwd: string, command: string): string {
+  async function run(cwd: string, command: string): Promise<string> {
     const env = { ...user.env, npm_config_prefix: join(cwd, 'prefix') };
     try {
-      return execFileSync('/bin/sh', ['-c', `exec 2>&1; ${command}`], {
-        ...user,
-        env,
-        cwd,
-        encoding: 'utf8',
-      });
+      return (await promisify(execFile)('/bin/sh', ['-c', `exec 2>&1; ${command}`], { ...user, env, cwd }))
+        .stdout;
     } catch (error) {
       return assert.fail(`${command} has failed:\n${(error as { stdout: string }).stdout}`);
     }
   }
 
-  before(() => {
+  before(async () => {
     copySources(clone);
     cpSync(fixture(BACKUP), backup);
     user = createPlainUser(home, GIT);
@@ -88,57 +85,61 @@ describe('the npm package', { skip: skipReason('3.6') }, () => {
       npm_config_prefer_offline: 'true',
       npm_config_yes: 'true',
     });
-    run(clone, 'git init && git add . && git -c user.name=test -c user.email=test@localhost commit -qm test');
+    await run(
+      clone,
+      'git init && git add . && git -c user.name=test -c user.email=test@localhost commit -qm test',
+    );
   });
 
-  test('npm pack in a new clone installs and builds once', () => {
-    const output = run(clone, 'npm pack --loglevel=error');
+  test('npm pack in a new clone installs and builds once', async () => {
+    const output = await run(clone, 'npm pack --loglevel=error');
     assert.deepEqual(output.match(/(?<=\[build\] )(installing|compiled)/g), ['installing', 'compiled']);
     assert.ok(existsSync(join(clone, TARBALL)));
+    assert.equal(await run(clone, 'git diff'), '');
   });
 
-  test('npm ci in a clone does not install a second time', () => {
-    assert.doesNotMatch(run(clone, 'npm ci'), /\[build\] installing/);
-    assert.match(run(clone, 'bin/etcdkit.js version'), /^etcdkit version/);
+  test('npm ci in a clone does not install a second time', async () => {
+    assert.doesNotMatch(await run(clone, 'npm ci'), /\[build\] installing/);
+    assert.match(await run(clone, 'bin/etcdkit.js version'), /^etcdkit version/);
   });
 
-  test('a global install from git without --install-links fails, and names the flag', () => {
-    assert.throws(
-      () => run(home, `npm install --global git+file://${clone}`),
+  test('a global install from git without --install-links fails, and names the flag', async () => {
+    await assert.rejects(
+      run(home, `npm install --global git+file://${clone}`),
       /\[build\] .* --install-links/,
     );
     assert.ok(!existsSync(join(home, 'prefix/bin/etcdkit')));
   });
 
   /** Returns a new folder of the user. */
-  function makeFolder(name: string): string {
+  async function makeFolder(name: string): Promise<string> {
     const cwd = join(home, name);
-    run(home, `node -e 'fs.mkdirSync(process.argv[1])' ${cwd}`);
+    await run(home, `node -e 'fs.mkdirSync(process.argv[1])' ${cwd}`);
     return cwd;
   }
 
-  test('the tarball installs offline as one package, without a script', () => {
-    const cwd = makeFolder('offline');
+  test('the tarball installs offline as one package, without a script', async () => {
+    const cwd = await makeFolder('offline');
     const offline = '--offline --cache=empty --registry=http://127.0.0.1:0 --foreground-scripts';
     assert.match(
-      run(cwd, `npm install --global ${offline} ${join(clone, TARBALL)}`),
+      await run(cwd, `npm install --global ${offline} ${join(clone, TARBALL)}`),
       /^\s*added 1 package in \S+\s*$/,
     );
-    run(cwd, `prefix/bin/etcdkit convert ${backup} --to level -o level`);
-    assert.match(run(cwd, 'prefix/bin/etcdkit verify level'), /^level: GOOD/);
+    await run(cwd, `prefix/bin/etcdkit convert ${backup} --to level -o level`);
+    assert.match(await run(cwd, 'prefix/bin/etcdkit verify level'), /^level: GOOD/);
   });
 
   for (const major of [11, 12]) {
-    test(`the README's command works with npm ${major}, and installs the dependencies once`, () => {
-      const cwd = makeFolder(`npm-${major}`);
-      run(cwd, `npm install --prefix tools npm@${major}`);
+    test(`the README's command works with npm ${major}, and installs the dependencies once`, async () => {
+      const cwd = await makeFolder(`npm-${major}`);
+      await run(cwd, `npm install --prefix tools npm@${major}`);
       const settings = `PATH=${cwd}/tools/node_modules/.bin:$PATH npm_config_logs_dir=${cwd}/logs`;
-      assert.match(run(cwd, `${settings} npm --version`), new RegExp(`^${major}\\.`));
+      assert.match(await run(cwd, `${settings} npm --version`), new RegExp(`^${major}\\.`));
       const [command] = /npm install [^`\n]*git\+URL/.exec(readPage('README.md'))!;
       // The second run is an upgrade.
       for (const count of [1, 2]) {
-        run(cwd, `${settings} ${command.replace('URL', `file://${clone}`)}`);
-        assert.match(run(cwd, `prefix/bin/etcdkit verify ${backup}`), /backup\.db: GOOD/);
+        await run(cwd, `${settings} ${command.replace('URL', `file://${clone}`)}`);
+        assert.match(await run(cwd, `prefix/bin/etcdkit verify ${backup}`), /backup\.db: GOOD/);
         const logs = globSync(join(cwd, 'logs/*.log')).map((path) => readFileSync(path, 'utf8'));
         assert.equal(logs.filter((log) => /\/typescript-[\d.]+\.tgz/.test(log)).length, count);
       }
@@ -148,16 +149,16 @@ describe('the npm package', { skip: skipReason('3.6') }, () => {
   for (const [row, program] of Object.entries(PROGRAMS)) {
     for (const [index, shown] of readCommands(row).entries()) {
       test(`after ${shown}, etcd serves a restored backup`, async () => {
-        const cwd = makeFolder(`${row.replaceAll(' ', '-')}-${index}`);
-        run(cwd, 'echo {} >package.json');
+        const cwd = await makeFolder(`${row.replaceAll(' ', '-')}-${index}`);
+        await run(cwd, 'echo {} >package.json');
         cpSync(join(clone, TARBALL), join(cwd, TARBALL));
         const command = shown.replace('URL', `file://${clone}`);
-        if (program) run(cwd, command);
+        if (program) await run(cwd, command);
 
         const etcdkit = program ?? command.replace(' COMMAND', '');
-        assert.match(run(cwd, `${etcdkit} verify ${backup}`), /backup\.db: GOOD/);
-        await assertServesRestored(join(cwd, 'data'), (flags) => {
-          run(cwd, `${etcdkit} restore ${backup} ${flags.join(' ')}`);
+        assert.match(await run(cwd, `${etcdkit} verify ${backup}`), /backup\.db: GOOD/);
+        await assertServesRestored(join(cwd, 'data'), async (flags) => {
+          await run(cwd, `${etcdkit} restore ${backup} ${flags.join(' ')}`);
         });
       });
     }

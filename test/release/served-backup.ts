@@ -11,10 +11,10 @@ const BACKUP_HASH = { revision: 13, hash: 2104891059 };
 /** Lets `restore` write the backup to `dataDir` with the given flags, and checks that etcd 3.6 serves its keys. */
 export async function assertServesRestored(
   dataDir: string,
-  restore: (flags: string[]) => void,
+  restore: (flags: string[]) => void | Promise<void>,
 ): Promise<void> {
   const ports = await freeMemberPorts();
-  restore([
+  await restore([
     `--data-dir=${dataDir}`,
     '--name=a',
     '--bump-revision=0',

@@ -37,7 +37,7 @@ export class IncomingBackup {
     }
     const computed = this.#hash.digest();
     if (compareBytes(this.#tail, computed) === 0) return computed;
-    const [sent, found] = [this.#tail.toHex(), computed.toString('hex')];
+    const [sent, found] = [this.#tail.toHex(), computed.toHex()];
     const text = `${from} sent SHA-256 ${sent}, but its database hashes to ${found}`;
     throw new CorruptError('backup.digest', text);
   }
