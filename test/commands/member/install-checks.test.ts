@@ -63,3 +63,22 @@ test('gives the proof of a fault of the host', () => {
   const facts = readFacts('systemd-bad-flag');
   assert.throws(() => assertHostFits(facts, RESTORED), /have an error \(.*no-such-flag/);
 });
+
+test('accepts a peer of the restored cluster only while it waits for this member', () => {
+  const answer = (id: string, hasStarted: boolean): Partial<PeerFacts> => ({
+    reach: 'answers',
+    clusterId: RESTORED.clusterId,
+    members: [{ id, name: '', peerUrls: [], isLearner: false, hasStarted }],
+  });
+  check(answer(RESTORED.memberId, false), {});
+  for (const peer of [answer(RESTORED.memberId, true), answer('3', false)])
+    assert.throws(() => check(peer, {}), /no longer waits for it/);
+});
+
+test('refuses a directory with another peer URL, unless it is that of a single member', () => {
+  const facts = readFacts('single-stopped');
+  const own = { ...ADDED, name: facts.settings.name };
+  const restored = { ...RESTORED, own, obstacles: new Map() };
+  assertHostFits(facts, restored);
+  assert.throws(() => assertHostFits(facts, { ...restored, others: [ADDED] }), /but this host is/);
+});

@@ -10,9 +10,11 @@ import {
   memberPromoteRequest,
   memberRemoveRequest,
 } from '../../../src/format/proto/cluster-service.ts';
-import type { DoctorFacts } from '../../../src/host/doctor/facts.ts';
+import type { DoctorFacts, ListedMember } from '../../../src/host/doctor/facts.ts';
 import { modelOf } from '../../../src/host/doctor/model.ts';
 import { parseFacts } from '../../../src/host/doctor/saved-facts.ts';
+import { API, type MethodName } from '../../../src/rpc/api.ts';
+import { RpcError, STATUS } from '../../../src/rpc/status.ts';
 import { startTestServer } from '../../server/transport/server-under-test.ts';
 import { pod } from '../../support/doctor-facts.ts';
 import { hostTree } from '../../support/host-trees.ts';
@@ -29,53 +31,113 @@ export function podHost(t: TestContext, ...flags: string[]): string {
 }
 
 /** Returns a state of `test/host/doctor/states`. */
-const readState = (name: string): DoctorFacts =>
+export const readState = (name: string): DoctorFacts =>
   parseFacts(readFileSync(join(projectRoot(), `test/host/doctor/states/${name}.json`), 'utf8'), name);
 
-/**
- * Makes the commands see `state`, and `stoppedState` once they have stopped etcd. A stub stands for the other members.
- * Returns the list that receives each change of the service, the data and the membership. A start ends the command.
- */
-export async function stageCluster(t: TestContext, state: string, stoppedState = state): Promise<string[]> {
-  const events: string[] = [];
-  const listed = readState(state).peers[0]?.members ?? [];
+/** The behaviour of a staged cluster. */
+export interface Script {
+  /** State of the cluster once the command has stopped etcd. */
+  stoppedState?: string | undefined;
+  /** Whether a start succeeds. Otherwise it ends the command. */
+  starts?: boolean;
+  /** A method that the other members reject, such as `MemberRemove`. */
+  rejected?: MethodName;
+  /** Changes the facts of each look, given the changes so far. */
+  edit?(facts: DoctorFacts, events: readonly string[]): void;
+}
+
+const NEW_ID = 0xadn;
+
+/** Starts a stub for the other members, which adds each change of the membership to `events`. Returns its URL. */
+async function startOthers(
+  t: TestContext,
+  listed: readonly ListedMember[],
+  events: string[],
+  { rejected }: Script,
+): Promise<string> {
   let members = listed.map(({ id, peerUrls, isLearner }) => ({ id: BigInt(`0x${id}`), peerUrls, isLearner }));
   const note = (event: string): Uint8Array => (events.push(event), new Uint8Array());
-  const nameOf = (id: bigint): string | undefined => listed.find((one) => BigInt(`0x${one.id}`) === id)?.name;
+  const nameOf = (id: bigint): string | undefined =>
+    id === NEW_ID ? 'itself' : listed.find((one) => BigInt(`0x${one.id}`) === id)?.name;
   const unary: Record<string, (request: Uint8Array) => Uint8Array> = {
-    '/etcdserverpb.Auth/UserList': () => new Uint8Array(),
-    '/etcdserverpb.Cluster/MemberList': () => memberListResponse.encode({ members }),
-    '/etcdserverpb.Cluster/MemberRemove'(request) {
+    [API.UserList.path]: () => new Uint8Array(),
+    [API.MemberList.path]: () => memberListResponse.encode({ members }),
+    [API.MemberRemove.path](request) {
       const { id } = memberRemoveRequest.decode(request);
       members = members.filter((member) => member.id !== id);
       return note(`remove ${nameOf(id)}`);
     },
-    '/etcdserverpb.Cluster/MemberAdd': (request) =>
-      note(`add ${memberAddRequest.decode(request).isLearner ? 'learner' : 'voter'}`),
-    '/etcdserverpb.Cluster/MemberPromote': (request) =>
-      note(`promote ${nameOf(memberPromoteRequest.decode(request).id)}`),
+    [API.MemberAdd.path](request) {
+      const { peerUrls, isLearner } = memberAddRequest.decode(request);
+      members.push({ id: NEW_ID, peerUrls, isLearner });
+      return note(`add ${isLearner ? 'learner' : 'voter'}`);
+    },
+    [API.MemberPromote.path]: (request) => note(`promote ${nameOf(memberPromoteRequest.decode(request).id)}`),
+    [API.MoveLeader.path]: (request) =>
+      note(`elect ${nameOf(API.MoveLeader.request.decode(request).targetId)}`),
   };
+  if (rejected)
+    unary[API[rejected].path] = () => {
+      throw new RpcError(STATUS.permissionDenied, 'etcdserver: permission denied');
+    };
   const server = await startTestServer({ methods: [{ unary, stream: {} }] });
   t.after(() => server.close(0));
+  return `http://127.0.0.1:${server.ports[0]}`;
+}
 
+/** Changes the facts to those after this host was added again. */
+function showNewMember(facts: DoctorFacts, events: readonly string[], hasStarted: boolean): void {
+  const id = NEW_ID.toString(16);
+  const isLearner = events.includes('add learner') && !events.includes('promote itself');
+  for (const { members } of facts.peers) {
+    const own = members.find(({ name }) => name === facts.settings.name)!;
+    Object.assign(own, { id, name: hasStarted ? own.name : '', isLearner, hasStarted });
+  }
+  if (!hasStarted) return;
+  const { status, clusterId, members } = facts.peers[0]!;
+  Object.assign(facts, { isRunning: true, status: { ...status, role: 'follower', reads: !isLearner } });
+  Object.assign(facts.store, { wal: 'used', hasKeys: true, memberId: id, clusterId, members });
+}
+
+/**
+ * Makes the commands see `state`. A stub stands for the other members. Returns the list that receives each change of the
+ * service, the data and the membership.
+ */
+export async function stageCluster(t: TestContext, state: string, script: Script = {}): Promise<string[]> {
+  const { stoppedState = state, starts = false } = script;
+  const events: string[] = [];
+  const clientUrl = await startOthers(t, readState(state).peers[0]?.members ?? [], events, script);
   const { prototype } = LocalMember;
   t.mock.method(prototype, 'look', async function (this: LocalMember) {
     const isStopped = events.includes('stop');
     const facts = readState(isStopped ? stoppedState : state);
     if (isStopped) Object.assign(facts, { isRunning: false, status: undefined });
-    for (const peer of facts.peers) {
-      if (peer.status) peer.status.clientUrl = `http://127.0.0.1:${server.ports[0]}`;
-      if (!events.some((event) => event.startsWith('add'))) continue;
-      const own = peer.members.find(({ name }) => name === facts.settings.name)!;
-      Object.assign(own, { id: 'ad', name: '', isLearner: true, hasStarted: false });
-    }
+    for (const { status } of facts.peers) if (status) status.clientUrl = clientUrl;
+    if (events.some((event) => event.startsWith('add')))
+      showNewMember(facts, events, starts && events.includes('start'));
+    script.edit?.(facts, events);
     return (this.model = modelOf(facts));
   });
-  t.mock.method(prototype, 'stop', async () => void note('stop'));
-  t.mock.method(prototype, 'moveAside', () => void note('move aside'));
+  t.mock.method(prototype, 'stop', async () => void events.push('stop'));
+  t.mock.method(prototype, 'moveAside', () => void events.push('move aside'));
   t.mock.method(prototype, 'start', async () => {
-    note('start');
-    throw new ToolError('host.service', 'the staged host starts no etcd');
+    events.push('start');
+    if (!starts) throw new ToolError('host.service', 'the staged host starts no etcd');
   });
   return events;
+}
+
+/** Passes the facts that the commands gather on a host through `edit`. */
+export function editFacts(t: TestContext, edit: (facts: DoctorFacts) => unknown): void {
+  // oxlint-disable-next-line typescript/unbound-method -- It is called with its own `this`.
+  const { look } = LocalMember.prototype;
+  t.mock.method(
+    LocalMember.prototype,
+    'look',
+    async function (this: LocalMember, ...options: Parameters<typeof look>) {
+      const { facts } = await look.apply(this, options);
+      edit(facts);
+      return (this.model = modelOf(facts));
+    },
+  );
 }
