@@ -1,7 +1,7 @@
 /** The promises of the commands that read a folder of backups as its newest backup. */
 import assert from 'node:assert/strict';
 import { mkdirSync, utimesSync, writeFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { gzipSync } from 'node:zlib';
 import { buildDatabase, put } from '../store/database-builder.ts';
@@ -9,6 +9,8 @@ import { type CommandResult, runCommand } from '../support/command.ts';
 import { scratch } from '../support/scratch.ts';
 import { backupName } from '../support/backup-names.ts';
 import { type BackupName } from '../../src/input/backup-name.ts';
+import { listBackups } from '../../src/input/backup-list.ts';
+import { plainContext } from '../../src/context.ts';
 
 const OLD = buildDatabase({ records: [put(2, 'old')] });
 const NEW = buildDatabase({ records: [put(2, 'old'), put(3, 'new')] });
@@ -95,3 +97,46 @@ for (const [what, names, doubt] of [
     const run = prepare(t, Object.fromEntries(names.map((name) => [name, gzipSync(NEW)])));
     assert.match((await run('kv ls b')).stderr, doubt);
   });
+
+const DAY_SECONDS = 86_400;
+
+/** Returns a folder with these files. Each has its content, and its time in seconds from now. */
+function writeDated(t: TestContext, files: Record<string, [bytes: Uint8Array, seconds: number]>): string {
+  const folder = scratch(t);
+  for (const [name, [bytes, seconds]] of Object.entries(files)) {
+    const time = Date.now() / 1000 + seconds;
+    writeFileSync(join(folder, name), bytes);
+    utimesSync(join(folder, name), time, time);
+  }
+  return folder;
+}
+
+const DATED: ReadonlyArray<[title: string, files: Parameters<typeof writeDated>[1]]> = [
+  ['a file with a time in the future is not the newest', { 'a.db': [NEW, -60], 'z.db': [OLD, DAY_SECONDS] }],
+  ['a file with a time in the future is read if there is no other', { 'a.db': [NEW, DAY_SECONDS] }],
+  ['a file is the newest although its clock was a minute ahead', { 'a.db': [NEW, 60], 'z.db': [OLD, -60] }],
+  [
+    'the time in a name decides if that of the file is in the future',
+    { [named(2)]: [gzipSync(NEW), DAY_SECONDS], [named(1)]: [gzipSync(OLD), -60] },
+  ],
+  [
+    'the time of a file decides if that in its name is in the future',
+    { [named(2)]: [gzipSync(NEW), -60], [named(1, { timeMs: Date.UTC(2200, 0) })]: [gzipSync(OLD), -1e9] },
+  ],
+];
+
+for (const [title, files] of DATED)
+  test(title, async (t) =>
+    assert.match((await runCommand(['kv', 'ls', writeDated(t, files)])).stdout, / new$/m),
+  );
+
+test('a limit on the count keeps the newest backups, and those with a time in the future', async (t) => {
+  const folder = writeDated(t, {
+    'a.db': [OLD, -10],
+    'b.db': [OLD, -30],
+    'c.db': [OLD, -20],
+    'd.db': [OLD, DAY_SECONDS],
+  });
+  const { backups } = await listBackups(folder, { newest: 2 }, plainContext());
+  assert.deepEqual(backups.map(({ path }) => basename(path)).sort(), ['a.db', 'c.db', 'd.db']);
+});

@@ -1,14 +1,19 @@
 /** The promises of `--backups`, and of a folder with a point: a command gets the state of that revision, or fails. */
 import assert from 'node:assert/strict';
-import { cpSync, utimesSync } from 'node:fs';
+import { appendFileSync, cpSync, utimesSync } from 'node:fs';
 import { test, type TestContext } from 'node:test';
 import { gzipSync } from 'node:zlib';
 import type { BackupName } from '../../src/input/backup-name.ts';
+import { plainContext } from '../../src/context.ts';
+import { listPastBackups } from '../../src/recovery/past-search.ts';
+import { readState } from '../../src/recovery/state.ts';
+import { findPast } from '../../src/recovery/past.ts';
+import { openInput } from '../../src/input/input.ts';
 import { put, remove } from '../store/apply/state-machine.ts';
 import { MEMBER, sealed } from '../store/database-builder.ts';
 import { backupName } from '../support/backup-names.ts';
 import type { CommandResult } from '../support/command.ts';
-import { Folder, replacing } from '../support/promises.ts';
+import { Folder, PAGE, replacing } from '../support/promises.ts';
 import { SimulatedMember } from '../support/simulated-member.ts';
 import { compact } from '../support/workloads.ts';
 
@@ -178,4 +183,47 @@ test('writes nothing for a revision that no backup holds, or for --backups witho
   await folder.runKeeping('recover m --until 18 --backups b -o out.db', { exitCode: 1 });
   await folder.runKeeping('restore m --backups b --data-dir out', { exitCode: 2 });
   await folder.runKeeping('kv get m fixed --rev 5 --backups absent', { exitCode: 1 });
+});
+
+test('fails if a file from which the state is read changes meanwhile', async (t) => {
+  const { folder, backups } = await setUp(t);
+  folder.write('16.db', backups.get(16)!);
+  const past = { backups: folder.path('16.db'), revision: 18 };
+  for (const [input, options, file] of [
+    ['m', past, `m/member/wal/${folder.list('m/member/wal')[0]}`],
+    ['m', past, '16.db'],
+    ['m', {}, 'm/member/snap/db'],
+    ['last.db', {}, 'last.db'],
+  ] as const) {
+    const grow = async (): Promise<void> => appendFileSync(folder.path(file), Buffer.alloc(PAGE));
+    const reading = readState(folder.path(input), { ...options, report() {} }, plainContext(), grow);
+    await assert.rejects(reading, { code: 'backup.changing' }, file);
+  }
+});
+
+test('tries the backups up to a point from the newest, and the later ones from the oldest', async (t) => {
+  const folder = new Folder(t);
+  const names = new Map([2, 4, 6, 8, 10].map((revision) => [revision, nameAt(revision)]));
+  const toPath = (revision: number): string => folder.path(names.get(revision)!);
+  for (const name of names.values()) folder.write(name, 'unread');
+  const question = { backups: folder.path('b'), clusterId: CLUSTER_ID, skipped: toPath(2) };
+  for (const until of [{ revision: 6 }, { timeMs: Date.UTC(2020, 0, 6) }])
+    assert.deepEqual(await listPastBackups({ ...question, until }, plainContext()), {
+      likely: [6, 4].map(toPath),
+      later: [8, 10].map(toPath),
+    });
+});
+
+test('begins a history at the oldest backup that the WAL continues', async (t) => {
+  const { folder } = await setUp(t, 14);
+  using input = await openInput(folder.path('m'), {}, plainContext());
+  const request = {
+    backups: folder.path('b'),
+    until: { revision: 2 },
+    isFolder: false,
+    isWhole: true,
+    own: undefined,
+  };
+  using past = await findPast(input, request);
+  assert.deepEqual([past.base?.revision, past.plan.revision], [16, LAST_REVISION]);
 });

@@ -272,6 +272,15 @@ export function onWrite({ t }: Folder, change: Change): void {
   });
 }
 
+/** Runs `act` when the program first writes. */
+export function atFirstWrite(folder: Folder, act: () => void): void {
+  const actions = [act];
+  onWrite(folder, (bytes) => {
+    actions.pop()?.();
+    return bytes;
+  });
+}
+
 /** Calls `see` after each rename of the program. */
 export function onRename({ t }: Folder, see: () => void): void {
   const { renameSync } = fs;
@@ -407,4 +416,27 @@ export function lockFailures(line: string): Failure[] {
       ...needsLinux(),
     },
   ];
+}
+
+/** Returns the failure for an input file that grows once the program has begun to write. */
+export function changingFailure(line: string, file: string): Failure {
+  return {
+    when: `a change of ${file} during ${line}`,
+    line,
+    exitCode: 1,
+    code: 'backup.changing',
+    outputs: [file],
+    prepare: (folder) => atFirstWrite(folder, () => fs.appendFileSync(folder.path(file), Buffer.alloc(PAGE))),
+  };
+}
+
+/** Runs a command while another program creates `file`. Asserts that it fails, keeps that file, and leaves no other. */
+export async function assertKeepsLateFile(folder: Folder, line: string, file: string): Promise<void> {
+  const listAll = (): string[] => listTree(folder.root).filter((path) => fs.statSync(path).isFile());
+  const expected = [...listAll(), folder.path(file)];
+  atFirstWrite(folder, () => folder.write(file, 'foreign'));
+  const { exitCode } = await runCommand(line.split(' '), { directory: folder.root });
+  assert.notEqual(exitCode, 0);
+  assert.equal(folder.read(file).toString(), 'foreign');
+  assert.deepEqual(listAll().sort(), expected.sort());
 }

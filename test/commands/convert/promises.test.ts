@@ -24,9 +24,16 @@ import { hastyDisk } from '../../support/faulty-disk.ts';
 import { fixture, readFixture, unpacked, VERSIONS } from '../../support/fixtures.ts';
 import { contentOfLevel } from '../../support/level-content.ts';
 import { copyFixture, treeOf } from '../../support/member-copy.ts';
-import { NEEDS_LEVELDB, NEEDS_ROOT } from '../../support/needs.ts';
+import { NEEDS_LEVELDB, NEEDS_LOCKS, NEEDS_ROOT } from '../../support/needs.ts';
 import { scratch } from '../../support/scratch.ts';
 import { unchanged } from '../../support/unchanged.ts';
+import {
+  assertKeepsLateFile,
+  changingFailure,
+  failureTests,
+  Folder,
+  SEGMENT,
+} from '../../support/promises.ts';
 
 const context = plainContext({ disk: hastyDisk() });
 
@@ -199,3 +206,24 @@ describe('writes nothing', NEEDS_LEVELDB, () => {
     assert.deepEqual(readdirSync(output), []);
   });
 });
+
+const TO_LEVEL = '--to level -o out';
+
+test('convert does not replace a file that appears during the run', NEEDS_LEVELDB, async (t) => {
+  const folder = new Folder(t);
+  await folder.run(`convert backup.db ${TO_LEVEL}`);
+  await assertKeepsLateFile(folder, 'convert out --to bolt -o back.db', 'back.db');
+});
+
+failureTests('convert', [
+  { ...changingFailure(`backup.db ${TO_LEVEL}`, 'backup.db'), ...NEEDS_LEVELDB },
+  { ...changingFailure(`data ${TO_LEVEL}`, SEGMENT), ...NEEDS_LEVELDB },
+  {
+    when: 'a running etcd',
+    line: `data ${TO_LEVEL}`,
+    exitCode: 4,
+    code: 'lock.held',
+    prepare: (folder) => folder.lock(),
+    ...NEEDS_LOCKS,
+  },
+]);

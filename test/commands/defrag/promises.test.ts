@@ -1,13 +1,18 @@
 /** The promises of `defrag`, on files of real etcd. */
 import assert from 'node:assert/strict';
-import { chmodSync, linkSync, renameSync, symlinkSync } from 'node:fs';
+import { appendFileSync, chmodSync, linkSync, renameSync, symlinkSync } from 'node:fs';
 import { test } from 'node:test';
+import { defrag } from '../../../src/commands/defrag/defrag.ts';
+import { plainContext } from '../../../src/context.ts';
 import { VERSIONS } from '../../support/fixtures.ts';
-import { NEEDS_LOCKS, NEEDS_ROOT, needsLinux } from '../../support/needs.ts';
+import { NEEDS_LEVELDB, NEEDS_LOCKS, NEEDS_ROOT, needsLinux } from '../../support/needs.ts';
 import {
   archiveFailure,
   assertDurable,
+  assertKeepsLateFile,
+  atFirstWrite,
   changeValue,
+  changingFailure,
   corruptWrites,
   DATABASE,
   dumpedBuckets,
@@ -16,11 +21,13 @@ import {
   fillDiskAt,
   Folder,
   lockFailures,
-  onWrite,
+  PAGE,
   RECORD_DAMAGE,
   resealed,
   zeroing,
 } from '../../support/promises.ts';
+import { hastyDisk } from '../../support/faulty-disk.ts';
+import { treeOf } from '../../support/member-copy.ts';
 
 const IN_PLACE = 'data --no-lock';
 const COPY = 'backup.db -o small.db';
@@ -71,22 +78,74 @@ test('defrag writes nothing in a dry run, and only the output with --output', as
 for (const line of [IN_PLACE, COPY])
   test(`defrag ${line} syncs its result`, (t) => assertDurable(new Folder(t), `defrag ${line}`));
 
-function afterChange(when: string, line: string, code: string, change: (bytes: Buffer) => Buffer): Failure {
-  return { when, line, exitCode: 3, code, prepare: (folder) => folder.change('backup.db', change) };
+test('defrag does not replace a file that appears during the run', (t) =>
+  assertKeepsLateFile(new Folder(t), `defrag ${COPY}`, 'small.db'));
+
+test('defrag removes its own unfinished copy, but no rollback link and no file of etcd', async (t) => {
+  const folder = new Folder(t);
+  const kept = [...folder.list('data/member/snap'), 'db.tmp.123', 'db.tmp.etcdkit-1.old'];
+  for (const name of [...kept.slice(-2), 'db.tmp.etcdkit-1']) folder.write(`data/member/snap/${name}`, '');
+  await folder.run(`defrag ${IN_PLACE}`);
+  assert.deepEqual(folder.list('data/member/snap'), kept.sort());
+});
+
+/** Defragments `data` in place, and runs `act` once the copy is complete and closed. */
+function defragWith(
+  folder: Folder,
+  act: () => void,
+  signal = new AbortController().signal,
+): Promise<unknown> {
+  const disk = hastyDisk();
+  const close = (fd: number): void => {
+    disk.close(fd);
+    act();
+  };
+  return defrag(
+    folder.path('data'),
+    { noLock: true, timeout: 1 },
+    plainContext({ disk: { ...disk, close }, signal }),
+  );
 }
 
-/** Runs `act` when the program first writes. */
-function duringCopy(folder: Folder, act: () => void): void {
-  const actions = [act];
-  onWrite(folder, (bytes) => {
-    actions.pop()?.();
-    return bytes;
-  });
+test('defrag keeps a database that changes after its copy was checked', async (t) => {
+  const folder = new Folder(t);
+  const expected = Buffer.concat([folder.read(DATABASE), Buffer.alloc(PAGE)]);
+  const grow = (): void => appendFileSync(folder.path(DATABASE), Buffer.alloc(PAGE));
+  await assert.rejects(defragWith(folder, grow), { code: 'backup.changing' });
+  assert.ok(folder.read(DATABASE).equals(expected));
+});
+
+test('defrag changes nothing if it is interrupted just before the commit', async (t) => {
+  const [folder, controller] = [new Folder(t), new AbortController()];
+  const before = treeOf(folder.root);
+  await assert.rejects(
+    defragWith(folder, () => controller.abort(), controller.signal),
+    { code: 'interrupted' },
+  );
+  assert.deepEqual(treeOf(folder.root), before);
+});
+
+test('defrag keeps a LevelDB that another process opens during the run', NEEDS_LEVELDB, async (t) => {
+  const folder = new Folder(t);
+  await folder.run('convert backup.db --to level -o level');
+  const names = folder.list('level');
+  atFirstWrite(folder, () => folder.write('level/CURRENT', 'MANIFEST-000099\n'));
+  await folder.run('defrag level --in-place --no-lock', 4);
+  assert.equal(folder.read('level/CURRENT').toString(), 'MANIFEST-000099\n');
+  assert.deepEqual(
+    names.filter((name) => !folder.list('level').includes(name)),
+    [],
+  );
+});
+
+function afterChange(when: string, line: string, code: string, change: (bytes: Buffer) => Buffer): Failure {
+  return { when, line, exitCode: 3, code, prepare: (folder) => folder.change('backup.db', change) };
 }
 
 failureTests('defrag', [
   ...lockFailures('data'),
   archiveFailure('-o small.db'),
+  changingFailure(IN_PLACE, DATABASE),
   {
     when: 'a database that is a symbolic link',
     line: IN_PLACE,
@@ -110,7 +169,7 @@ failureTests('defrag', [
     line: IN_PLACE,
     exitCode: 4,
     code: 'lock.held',
-    prepare: (folder) => duringCopy(folder, () => folder.openElsewhere()),
+    prepare: (folder) => atFirstWrite(folder, () => folder.openElsewhere()),
     ...needsLinux(),
   },
   {
@@ -119,7 +178,7 @@ failureTests('defrag', [
     exitCode: 1,
     code: 'backup.changing',
     outputs: ['backup.db'],
-    prepare: (folder) => duringCopy(folder, () => folder.change('backup.db', zeroing(0))),
+    prepare: (folder) => atFirstWrite(folder, () => folder.change('backup.db', zeroing(0))),
   },
   afterChange('a wrong SHA-256', COPY, 'backup.digest', changeValue),
   afterChange('damage in a dry run', 'backup.db --dry-run', 'bolt.page.id', resealed(zeroing(5))),

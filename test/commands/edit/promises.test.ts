@@ -1,6 +1,7 @@
 /** The promises of `edit`. test/oracle/edit.gate.test.ts starts real servers from its results. */
 import assert from 'node:assert/strict';
 import {
+  appendFileSync,
   copyFileSync,
   existsSync,
   readdirSync,
@@ -35,6 +36,16 @@ import { scratch } from '../../support/scratch.ts';
 import { type Request, SimulatedMember } from '../../support/simulated-member.ts';
 import { unchanged } from '../../support/unchanged.ts';
 import { NEEDS_LOCKS } from '../../support/needs.ts';
+import {
+  assertKeepsLateFile,
+  changingFailure,
+  corruptWrites,
+  DATABASE,
+  failureTests,
+  Folder,
+  PAGE,
+  SEGMENT,
+} from '../../support/promises.ts';
 
 const BACKUP = fixture('snap/snap-3.6.db');
 const LEASE = 0x6155a1fc06338611n;
@@ -382,3 +393,37 @@ test('deletes a key that is given twice', async (t) => {
   const key = Buffer.from('a');
   await assert.doesNotReject(edit({ file: await member.directory() }, { deleteKeys: [key, key] }));
 });
+
+const DISARM = '--disarm -o out.db';
+
+test('edit does not replace a file that appears during the run', (t) =>
+  assertKeepsLateFile(new Folder(t), `edit backup.db ${DISARM}`, 'out.db'));
+
+test('a dry run fails if the input changes after it was checked', async (t) => {
+  const file = new Folder(t).path('backup.db');
+  const changes = {
+    get disarm() {
+      appendFileSync(file, Buffer.alloc(PAGE));
+      return true;
+    },
+  };
+  await assert.rejects(edit({ file }, changes), { code: 'backup.changing' });
+});
+
+failureTests('edit', [
+  changingFailure(`backup.db ${DISARM}`, 'backup.db'),
+  ...[DATABASE, SEGMENT].map((file) => changingFailure(`data ${DISARM}`, file)),
+  {
+    when: 'the input as its output',
+    line: 'backup.db --disarm -o backup.db',
+    exitCode: 4,
+    code: 'restore.target-exists',
+  },
+  {
+    when: 'a disk that stores other bytes',
+    line: `backup.db ${DISARM}`,
+    exitCode: 3,
+    code: 'defrag.failed',
+    prepare: (folder) => corruptWrites(folder, 'val5'),
+  },
+]);

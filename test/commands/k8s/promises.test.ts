@@ -1,8 +1,8 @@
-/** The promises of `k8s extract`. `diff.test.ts` has those of `k8s diff --revert`. */
+/** The promises of `k8s extract`. `diff.test.ts` has most of those of `k8s diff --revert`. */
 import assert from 'node:assert/strict';
 import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { after, test } from 'node:test';
+import { after, test, type TestContext } from 'node:test';
 import { parse } from 'yaml';
 import type { Finding } from '../../../src/errors.ts';
 import { plainContext } from '../../../src/context.ts';
@@ -12,7 +12,7 @@ import {
   type K8sExtractResult,
 } from '../../../src/commands/k8s/extract.ts';
 import { encodeOrigin, ORIGIN_KEY } from '../../../src/store/schema/origin.ts';
-import { buildDatabase, MEMBER, metaRows, put } from '../../store/database-builder.ts';
+import { buildDatabase, deletion, MEMBER, metaRows, put } from '../../store/database-builder.ts';
 import {
   kubernetesDatabase,
   type ObjectWrites,
@@ -21,7 +21,7 @@ import {
   writeKubeBackup,
 } from '../../support/kubernetes.ts';
 import { scratch } from '../../support/scratch.ts';
-import { Folder } from '../../support/promises.ts';
+import { assertKeepsLateFile, Folder } from '../../support/promises.ts';
 
 const folder = scratch({ after });
 let count = 0;
@@ -273,3 +273,43 @@ test('writes into no directory that has files', async (t) => {
   own.write('out/file', 'foreign');
   await own.runKeeping('k8s extract k8s.db -n shop -o out', { exitCode: 4 });
 });
+
+/** Returns a folder with `k8s.db`. After revision 4, one ConfigMap is edited, one deleted, and one created again. */
+function folderWithChanges(t: TestContext): Folder {
+  const own = new Folder(t);
+  const key = (name: string): string => `/registry/configmaps/a/${name}`;
+  const value = (name: string, state: string): string =>
+    JSON.stringify({
+      apiVersion: 'v1',
+      kind: 'ConfigMap',
+      metadata: { name, namespace: 'a' },
+      data: { state },
+    });
+  const records = [
+    ...['again', 'edited', 'gone'].map((name, i) => put(i + 2, key(name), { value: value(name, 'old') })),
+    deletion(5, key('again')),
+    deletion(6, key('gone')),
+    put(7, key('again'), { value: value('again', 'new') }),
+    put(8, key('edited'), { value: value('edited', 'new'), createRevision: 3, version: 2 }),
+  ];
+  own.write('k8s.db', buildDatabase({ records }));
+  return own;
+}
+
+const REVERT = 'k8s diff k8s.db@4 k8s.db -n a --revert -o out';
+
+test('--deleted writes no object that still exists, or exists again', async (t) => {
+  const own = folderWithChanges(t);
+  await own.run('k8s extract k8s.db --deleted --rev 4 -o out');
+  assert.deepEqual(own.list('out'), ['04_configmaps_a_gone.yaml']);
+});
+
+test('--revert writes into no directory that has files', async (t) => {
+  const own = folderWithChanges(t);
+  own.write('out/file', 'foreign');
+  await own.runKeeping(REVERT, { exitCode: 4 });
+});
+
+for (const line of ['k8s extract k8s.db -o out', REVERT])
+  test(`${line} keeps a directory that is filled during the run`, (t) =>
+    assertKeepsLateFile(folderWithChanges(t), line, 'out/file'));

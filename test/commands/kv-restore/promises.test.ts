@@ -8,6 +8,8 @@ import { decodeKeyValue, prefixRange } from '../../../src/client/kv.ts';
 import { plainContext } from '../../../src/context.ts';
 import { kvRestore } from '../../../src/commands/kv-restore/kv-restore.ts';
 import type { KvRestoreOptions, KvRestoreResult } from '../../../src/commands/kv-restore/types.ts';
+import { RestoreRecord } from '../../../src/commands/kv-restore/record.ts';
+import { API } from '../../../src/rpc/api.ts';
 import { runProgram } from '../../cli/program.ts';
 import { buildDatabase, put, sealed } from '../../store/database-builder.ts';
 import { type CommandResult, runCommand } from '../../support/command.ts';
@@ -17,6 +19,9 @@ import { scratch } from '../../support/scratch.ts';
 import { flagsAt, serveInChild } from '../../support/served.ts';
 import { HANG_MS } from '../../support/tier.ts';
 import { changeValue } from '../../support/backup-series.ts';
+import { hastyDisk } from '../../support/faulty-disk.ts';
+import { fakeMember } from '../../client/fake-members.ts';
+import { Folder, zeroing, resealed } from '../../support/promises.ts';
 
 const REQUEST_BYTES_MAX = 20_000;
 const folder = scratch({ after });
@@ -378,4 +383,49 @@ test('does not take another file for its record', async () => {
     assert.equal(readFileSync(keys.record, 'utf8'), content);
   }
   assert.deepEqual(await keys.live(), {});
+});
+
+test('does not overwrite a reviewed key that a client changes between the plan and the write', async () => {
+  const keys = new Keys({ raced: 'backup' });
+  const previewRev = await keys.set('raced', 'reviewed');
+  const onPreview = (): void => ctl('put', `${keys.prefix}raced`, 'later');
+  assert.deepEqual(missesOf(await keys.restore({ if: 'unchanged', previewRev, onPreview })), [
+    'raced conflict',
+  ]);
+  assert.deepEqual(await keys.live(), { raced: 'later' });
+});
+
+test('writes nothing to endpoints of two clusters', async (t) => {
+  const keys = new Keys({ a: 'backup' });
+  const header = { clusterId: 7n, memberId: 7n };
+  const other = await fakeMember(t, {
+    Status: () => API.Status.response.encode({ header }),
+    MemberList: () => API.MemberList.response.encode({ header }),
+  });
+  await assert.rejects(keys.restore({ endpoints: [endpoint, other.endpoint] }), { code: 'kv.clusters' });
+  assert.deepEqual(await keys.live(), {});
+});
+
+test('writes nothing from a backup with a lost page and a matching SHA-256', async (t) => {
+  const own = new Folder(t);
+  own.change('backup.db', resealed(zeroing(5)));
+  await own.runKeeping(`kv restore backup.db key --prefix --endpoints ${endpoint} --record r.jsonl`, {
+    exitCode: 3,
+  });
+});
+
+test('takes leases from the record only for an unfinished run of the same restore', (t) => {
+  const path = join(scratch(t), 'record.jsonl');
+  const header = { clusterId: '1', sourceRevision: 2, range: 'a b', guard: 'absent', previewRevision: 3 };
+  const readLeases = (over = {}): bigint[] => [
+    ...new RestoreRecord(path, { ...header, ...over }, hastyDisk()).leases.values(),
+  ];
+  using record = new RestoreRecord(path, header, hastyDisk());
+  record.begin();
+  record.addLease(5n, 6n);
+  assert.deepEqual(readLeases(), [6n]);
+  for (const over of [{ clusterId: '2' }, { sourceRevision: 3 }, { range: 'a c' }])
+    assert.deepEqual(readLeases(over), []);
+  record.finish();
+  assert.deepEqual(readLeases(), []);
 });

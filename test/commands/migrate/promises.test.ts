@@ -1,14 +1,17 @@
 /** The promises of `migrate`, on files of real etcd. */
 import assert from 'node:assert/strict';
-import { chmodSync, linkSync } from 'node:fs';
+import { appendFileSync, chmodSync, linkSync } from 'node:fs';
 import { test } from 'node:test';
 import { v2Request } from '../../../src/format/proto/v2pb.ts';
 import { encodeIndex } from '../../../src/store/schema/rows.ts';
+import { migrate } from '../../../src/commands/migrate/migrate.ts';
+import { plainContext } from '../../../src/context.ts';
 import { memberDir, unpacked } from '../../support/fixtures.ts';
 import { appendTo, editRows } from '../../support/member-copy.ts';
 import { NEEDS_LOCKS, NEEDS_ROOT, needsLinux } from '../../support/needs.ts';
 import {
   assertDurable,
+  atFirstWrite,
   changeValue,
   corruptWrites,
   DATABASE,
@@ -18,10 +21,12 @@ import {
   Folder,
   hex,
   lockFailures,
+  onWrite,
   PAGE,
   SEGMENT,
   zeroing,
 } from '../../support/promises.ts';
+import { hastyDisk } from '../../support/faulty-disk.ts';
 
 const UP = 'data --no-lock --to 3.7';
 const DOWN = 'data --no-lock --to 3.5';
@@ -109,6 +114,30 @@ test('migrate rolls back a transaction that does not read back', async (t) => {
 for (const line of [UP, FIX])
   test(`migrate ${line} syncs its result`, (t) => assertDurable(new Folder(t), `migrate ${line}`));
 
+const LEFTOVERS = ['snap/db.tmp.etcdkit-1', 'snap/tmp.etcdkit-1', 'wal/etcdkit-1.tmp'];
+
+test('migrate removes its own leftovers, but no file of etcd, and none in a dry run', async (t) => {
+  const folder = new Folder(t);
+  for (const name of [...LEFTOVERS, 'snap/db.tmp.123', 'snap/tmp123', 'wal/0.tmp'])
+    folder.write(`data/member/${name}`, '');
+  await folder.runKeeping(`migrate ${UP} --dry-run`);
+  await folder.runKeeping(`migrate ${UP}`, {
+    outputs: [DATABASE, ...LEFTOVERS.map((name) => `data/member/${name}`)],
+  });
+  assert.doesNotMatch([folder.list('data/member/snap'), folder.list('data/member/wal')].join(), /etcdkit/);
+});
+
+test('migrate commits no transaction if etcd has started during the scan', needsLinux(), async (t) => {
+  const folder = new Folder(t);
+  const before = folder.read(DATABASE);
+  // The removal of a leftover is the last step before the transaction.
+  folder.write(`data/member/${LEFTOVERS[0]}`, '');
+  const disk = { ...hastyDisk(), remove: () => folder.openElsewhere() };
+  const options = { targetVersion: '3.7', noLock: true, timeout: 1 };
+  await assert.rejects(migrate(folder.path('data'), options, plainContext({ disk })), { code: 'lock.held' });
+  assert.ok(folder.read(DATABASE).equals(before));
+});
+
 function failure(
   when: string,
   line: string,
@@ -124,6 +153,21 @@ const changing = (file: string, change: (bytes: Buffer) => Buffer) => (folder: F
 
 failureTests('migrate', [
   ...lockFailures('data --to 3.7'),
+  {
+    ...failure('an etcd that starts during the copy', FIX, 4, 'lock.held', (folder) =>
+      atFirstWrite(folder, () => folder.openElsewhere()),
+    ),
+    ...needsLinux(),
+  },
+  {
+    ...failure('a database that changes during its copy', FIX, 1, 'backup.changing', (folder) =>
+      onWrite(folder, (bytes) => {
+        if (bytes.includes('clusterVersion3.5.0')) appendFileSync(folder.path(DATABASE), Buffer.alloc(PAGE));
+        return bytes;
+      }),
+    ),
+    outputs: [DATABASE],
+  },
   {
     ...failure('a dry run beside a running etcd', `${UP} --dry-run`, 4, 'lock.held', (folder) =>
       folder.lock(),

@@ -9,6 +9,7 @@ import { appendTo } from '../../support/member-copy.ts';
 import { NEEDS_LOCKS } from '../../support/needs.ts';
 import {
   assertDurable,
+  assertKeepsLateFile,
   changeValue,
   corruptWrites,
   DATABASE,
@@ -185,6 +186,10 @@ test('recover writes nothing without --output', async (t) => {
 
 test('recover syncs its results', (t) =>
   assertDurable(new Folder(t), 'recover data -o out.db --lost lost.jsonl'));
+
+for (const output of outputs)
+  test(`recover writes neither result if a file ${output} appears during the run`, (t) =>
+    assertKeepsLateFile(new Folder(t), 'recover data -o out.db --lost lost.jsonl', output));
 
 failureTests('recover', [
   { when: 'an output that exists', line: 'data -o backup.db', exitCode: 4, code: 'restore.target-exists' },

@@ -93,6 +93,9 @@ test('ignores a directory that has only missed later changes of membership', () 
   const shrunk = { ...before, members: [member(1)], removedMembers: [2n] };
   for (const later of [grown, shrunk])
     assert.deepEqual([isBehind(before, later), isBehind(later, before)], [true, false]);
+  const moved = { ...before, members: [member(1), { ...member(2), peerUrls: ['http://new:2380'] }] };
+  for (const old of [{ ...before, lastIndex: 9 }, { ...before, removedMembers: [3n] }, moved])
+    assert.equal(isBehind(old, grown), false);
 });
 
 test('proposes the members of both the backup and a directory that knows nothing of them', async (t) => {

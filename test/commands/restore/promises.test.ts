@@ -6,16 +6,20 @@ import { test } from 'node:test';
 import { MemorySource, openFile } from '../../../src/base/fs/source.ts';
 import { encodeMetaPage, readMetas } from '../../../src/format/bolt/meta.ts';
 import { CLOCK_REVISION_MIN } from '../../../src/store/mvcc/newest-revision.ts';
+import { restoreSnapshot } from '../../../src/commands/restore/restore.ts';
+import { plainContext } from '../../../src/context.ts';
 import { buildDatabase, compactedAt, deletion, MEMBER, put, sealed } from '../../store/database-builder.ts';
-import { restoredMemberDir, VERSIONS } from '../../support/fixtures.ts';
+import { fixture, restoredMemberDir, VERSIONS } from '../../support/fixtures.ts';
 import { editRows } from '../../support/member-copy.ts';
 import { NEEDS_LOCKS, NEEDS_ROOT } from '../../support/needs.ts';
 import { kubernetesDatabase } from '../../support/kubernetes.ts';
 import {
   archiveFailure,
   assertDurable,
+  assertKeepsLateFile,
   type Buckets,
   changeValue,
+  changingFailure,
   corruptWrites,
   DATABASE,
   dumpedBuckets,
@@ -35,6 +39,9 @@ import {
   userData,
   zeroing,
 } from '../../support/promises.ts';
+import { faultyDisk, hastyDisk, type DiskCall } from '../../support/faulty-disk.ts';
+import { SimulatedMember } from '../../support/simulated-member.ts';
+import { put as putRequest, remove } from '../../store/apply/state-machine.ts';
 
 const ALONE = 'backup.db --data-dir out';
 const CLUSTER =
@@ -289,6 +296,66 @@ test('restore writes nothing in a dry run', async (t) => {
 
 test('restore syncs its result', (t) => assertDurable(new Folder(t), `restore ${ALL}`));
 
+test('restore takes back the other members if the directory of the last one is filled during the run', async (t) => {
+  const folder = new Folder(t);
+  mkdirSync(folder.path('out'));
+  await assertKeepsLateFile(folder, `restore ${ALL} --target-version 3.7`, 'out/c.etcd/file');
+});
+
+test('restore fails in a dry run if its input changes', async (t) => {
+  const folder = new Folder(t);
+  for (const [input, file] of [
+    ['backup.db', 'backup.db'],
+    ['data', DATABASE],
+  ] as const) {
+    const progress = (label: string): (() => void) => {
+      if (label === 'restoring') utimesSync(folder.path(file), 1, 1);
+      return () => {};
+    };
+    const options = { target: { dataDir: folder.path('out') }, dryRun: true };
+    await assert.rejects(restoreSnapshot(folder.path(input), options, plainContext({ progress })), {
+      code: 'backup.changing',
+    });
+  }
+});
+
+test('restore leaves nothing if it is interrupted after the database is written', async (t) => {
+  const [folder, controller] = [new Folder(t), new AbortController()];
+  const onCall = ({ path }: DiskCall): void => {
+    if (path.endsWith('.wal')) controller.abort();
+  };
+  const context = plainContext({
+    disk: faultyDisk(undefined, { disk: hastyDisk(), onCall }),
+    signal: controller.signal,
+  });
+  const target = { dataDir: folder.path('out') };
+  await assert.rejects(restoreSnapshot(folder.path('backup.db'), { target }, context), {
+    code: 'interrupted',
+  });
+  assert.deepEqual(folder.list(), ['backup.db', 'data']);
+});
+
+test('restore keeps exactly the live records of a member whose history it leaves out', async (t) => {
+  const [folder, member] = [new Folder(t), await SimulatedMember.start(t)];
+  const versions = Array.from({ length: 40 }, (_, i) => putRequest('often', `v${i}`));
+  member.apply(putRequest('once'), putRequest('gone'), ...versions, remove('gone'));
+  await folder.run(`restore ${await member.directory()} --data-dir out --bump-revision 100 --mark-compacted`);
+  assert.deepEqual(Object.keys(folder.buckets(RESULT)['key']!).map(toRevision), [2, 43, 144]);
+});
+
+test('restore unpacks included files privately, and not over earlier ones', async (t) => {
+  const folder = new Folder(t);
+  const key = 'included-files/host/ca.key';
+  const bundle = fixture(
+    'stored/0.2.0/backups/etcd-20270105T112655.162Z-871adb24a2d760ef-r10-k6-28d12029.tar.gz.age',
+  );
+  const line = `restore ${bundle} --identity ${fixture('stored/age-key.txt')} --all-members`;
+  folder.write(`used/${key}`, 'earlier');
+  await folder.runKeeping(`${line} used`, { exitCode: 4 });
+  await folder.run(`${line} out`);
+  assert.equal(folder.mode(`out/${key}`), '600');
+});
+
 function damaged(when: string, flags: string, code: string, change: (bytes: Buffer) => Buffer): Failure {
   const prepare = (folder: Folder): void => folder.change('backup.db', change);
   return { when, line: `${ALONE} ${flags}`.trim(), exitCode: 3, code, prepare };
@@ -401,6 +468,19 @@ failureTests('restore', [
   occupied('a WAL directory that is not empty', `${ALONE} --wal-dir wal`, 'wal/file'),
   occupied('a last member that exists', ALL, 'out/c.etcd/file'),
   archiveFailure('--data-dir out'),
+  ...[DATABASE, SEGMENT].map((file) => changingFailure('data --data-dir out', file)),
+  {
+    when: 'a target inside the old directory',
+    line: 'backup.db --data-dir data/out --old-data-dir data',
+    exitCode: 2,
+    code: 'usage',
+  },
+  {
+    when: 'a WAL directory around the target',
+    line: 'backup.db --data-dir wal/out --wal-dir wal',
+    exitCode: 2,
+    code: 'usage',
+  },
   miswritten('val5', ALONE),
   miswritten('val5', `${ALONE} --preserve-layout`),
   { ...miswritten('\x08\x01\x10\x01\x18\x01"', ALONE), when: 'a disk that changes the first entry' },

@@ -23,12 +23,18 @@ import { puts } from '../../support/workloads.ts';
 import { NEEDS_LOCKS } from '../../support/needs.ts';
 import {
   assertDurable,
+  assertKeepsLateFile,
   changeValue,
+  changingFailure,
   corruptWrites,
+  DATABASE,
   dumpedBuckets,
   failureTests,
   Folder,
+  resealed,
+  SEGMENT,
   userData,
+  zeroing,
 } from '../../support/promises.ts';
 import { sendBackup, type Sent, startSnapshotServer } from '../../support/snapshot-server.ts';
 import { runCommand } from '../../support/command.ts';
@@ -223,7 +229,12 @@ test('save keeps every row of a member, and syncs its result', async (t) => {
   folder.assertSealed('new.db');
 });
 
+for (const output of ['new.db', 'new.db.gz'])
+  test(`save does not replace a file ${output} that appears during the run`, (t) =>
+    assertKeepsLateFile(new Folder(t), `save data -o ${output}`, output));
+
 failureTests('save', [
+  ...[DATABASE, SEGMENT].map((file) => changingFailure('data -o new.db', file)),
   {
     when: 'a disk that stores other bytes',
     line: 'data -o new.db',
@@ -265,3 +276,11 @@ for (const [what, code, change] of BAD_STREAMS)
     assert.ok(stdout.includes(`"code":"${code}"`), stdout);
     assert.deepEqual(folder.list(), ['backup.db', 'data']);
   });
+
+test('save keeps a damaged database of a server under a name that is free', async (t) => {
+  const folder = new Folder(t);
+  folder.change('backup.db', resealed(zeroing(5)));
+  folder.write('new.db.damaged', 'earlier');
+  await folder.runKeeping(await serve(folder), { exitCode: 3, outputs: ['new.db.damaged-2'] });
+  assert.ok(folder.read('new.db.damaged-2').equals(folder.read('backup.db')));
+});
