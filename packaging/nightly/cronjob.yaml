@@ -24,10 +24,16 @@ spec:
             - name: verify
               image: localhost/etcdkit:0.3.0 # Imported on the node, or use your registry.
               imagePullPolicy: IfNotPresent
+              env:
+                - name: DESTINATION
+                  value: /backups # The volume below, or s3://BUCKET/PREFIX.
+              envFrom:
+                # For S3, the AWS_* variables.
+                - secretRef: { name: etcdkit-s3, optional: true }
               args:
                 - snapshot
                 - verify
-                - /backups
+                - $(DESTINATION)
                 - --max-age=26h
                 - --write-out=prometheus
                 - --output=/metrics/etcdkit.prom
@@ -48,7 +54,7 @@ spec:
                 - { name: tmp, mountPath: /tmp }
           volumes:
             - name: backups
-              hostPath: { path: /var/backups/etcd, type: Directory }
+              hostPath: { path: /var/backups/etcd, type: DirectoryOrCreate }
             - name: metrics
               # To export the metrics, replace emptyDir by:
               # hostPath: { path: /var/lib/node_exporter/textfile_collector, type: Directory }

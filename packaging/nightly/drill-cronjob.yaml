@@ -25,9 +25,15 @@ spec:
             - name: drill
               image: localhost/etcdkit:0.3.0 # Imported on the node, or use your registry.
               imagePullPolicy: IfNotPresent
+              env:
+                - name: DESTINATION
+                  value: /backups # The volume below, or s3://BUCKET/PREFIX.
+              envFrom:
+                # For S3, the AWS_* variables.
+                - secretRef: { name: etcdkit-s3, optional: true }
               args:
                 - drill
-                - /backups
+                - $(DESTINATION)
                 - --max-age=26h
                 # For encrypted backups, mount the secret keys of age from a Secret, and add:
                 # - --identity=/keys/identity
@@ -50,7 +56,7 @@ spec:
                 - { name: tmp, mountPath: /tmp }
           volumes:
             - name: backups
-              hostPath: { path: /var/backups/etcd, type: Directory }
+              hostPath: { path: /var/backups/etcd, type: DirectoryOrCreate }
             - name: metrics
               # To export the metrics, replace emptyDir by:
               # hostPath: { path: /var/lib/node_exporter/textfile_collector, type: Directory }

@@ -1,8 +1,8 @@
 /** Finds the backups of a host. */
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { listVisibleNames } from './root.ts';
 import { dataDirOf, type Host, isRancher } from './host.ts';
-import { readStartLines } from './readers/unit.ts';
+import { readStartCommands } from './readers/unit.ts';
 
 /** The unit and the folder of `packaging/nightly`. */
 const BACKUP_UNIT = 'etcdkit-backup.service';
@@ -11,12 +11,17 @@ export const USUAL_BACKUP_DIR = '/var/backups/etcd';
 /** Returns the folder of the host's backups, unless it is empty or hidden. */
 export function findBackupDir(host: Host): string | undefined {
   const { root } = host;
-  const commands = readStartLines(root, BACKUP_UNIT).join('\n');
-  const ofJob = /etcdkit backup (\/\S+)/.exec(commands)?.[1];
+  const ofJob = readStartCommands(root, BACKUP_UNIT).map(findDestination).find(Boolean);
   const folders = [
-    ...(ofJob === undefined ? [] : [root.resolve(ofJob)]),
+    ...(ofJob?.startsWith('/') ? [root.resolve(ofJob)] : []),
     ...(isRancher(host) ? [join(dataDirOf(host), '../snapshots')] : []),
     root.resolve(USUAL_BACKUP_DIR),
   ];
   return folders.find((folder) => listVisibleNames(folder).length > 0);
+}
+
+/** Returns the operand of `etcdkit backup` in a command, which may start it through a shell. */
+function findDestination(words: readonly string[]): string | undefined {
+  const at = words.findIndex((word, index) => basename(word) === 'etcdkit' && words[index + 1] === 'backup');
+  return at < 0 ? /etcdkit backup (\S+)/.exec(words.join(' '))?.[1] : words[at + 2];
 }

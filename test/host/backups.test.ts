@@ -12,10 +12,20 @@ const UNIT = { 'lib/systemd/system/etcd.service': UNIT_TEXT };
 const MOVED_JOB = {
   'etc/systemd/system/etcdkit-backup.service': JOB.replaceAll('/var/backups/etcd', '/srv/b'),
 };
+const withDestination = (destination: string): Record<string, string> => ({
+  'etc/systemd/system/etcdkit-backup.service': JOB,
+  'etc/etcdkit.env': `DESTINATION="${destination}"\n`,
+});
+const EARLIER_JOB = {
+  'etc/systemd/system/etcdkit-backup.service':
+    '[Service]\nExecStart=/usr/local/bin/etcdkit backup /srv/old $BACKUP_FLAGS \\\n  --keep=7\n',
+};
 const K3S = 'var/lib/rancher/k3s/server/db';
 
 for (const [expected, files] of [
   ['/srv/b', { ...UNIT, ...MOVED_JOB, 'srv/b/a.db': '', 'var/backups/etcd/a.db': '' }],
+  ['/srv/my backups', { ...UNIT, ...withDestination('/srv/my backups'), 'srv/my backups/a.db': '' }],
+  ['/srv/old', { ...UNIT, ...EARLIER_JOB, 'srv/old/a.db': '', 'var/backups/etcd/a.db': '' }],
   ['/var/backups/etcd', { ...UNIT, 'var/backups/etcd/a.db': '' }],
   [`/${K3S}/snapshots`, { [`${K3S}/etcd/config`]: `data-dir: /${K3S}/etcd`, [`${K3S}/snapshots/a`]: '' }],
   [undefined, { ...UNIT, ...MOVED_JOB }],

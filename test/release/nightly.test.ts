@@ -20,10 +20,15 @@ import { IMAGE_USER, type Mount, type Outcome, runInImage, runInRoot, unpackedIm
 
 const MANIFESTS = join(projectRoot(), 'packaging', 'nightly');
 const manifest = (name: string): string => readFileSync(join(MANIFESTS, name), 'utf8');
-const podOf = (name: string) => parse(manifest(name)).spec.jobTemplate.spec.template.spec;
+/** Expands the variable of a CronJob or a service to its default. */
+function withDestination(text: string): string {
+  const [, destination = ''] = /DESTINATION(?:=|\s+value: )(\/\S+)/.exec(text) ?? [];
+  return text.replaceAll(/\$[({]DESTINATION[)}]/g, destination);
+}
+const podOf = (name: string) => parse(withDestination(manifest(name))).spec.jobTemplate.spec.template.spec;
 const EXPORTED = '/var/lib/node_exporter/textfile_collector';
 const unitWithMetrics = (name: string): string =>
-  manifest(name)
+  withDestination(manifest(name))
     .replaceAll('\\\n', '')
     .replaceAll('${METRICS}', EXPORTED)
     .replaceAll(/ \$\w+_FLAGS/g, '');
@@ -231,7 +236,7 @@ test('the jobs that make and check a backup run in the image, and alert if the r
   const pod = podOf('backup-cronjob.yaml');
   const unit = unitWithMetrics('etcdkit-backup.service');
   const commands: string[][][] = [
-    [pod.initContainers[0].args, pod.containers[0].args],
+    [pod.initContainers[1].args, pod.containers[0].args],
     Array.from(unit.matchAll(/^ExecStart=\S+ (.*)/gm), ([, line]) => line!.split(/ +/)),
   ];
   for (const [backup, check] of commands as Array<[string[], string[]]>) {
@@ -328,8 +333,46 @@ for (const [name, hoursBySource, code, alerts] of LISTS)
     }
   });
 
+test('the CronJob tries etcd again until it answers', async (t) => {
+  const [wait] = podOf('backup-cronjob.yaml').initContainers;
+  const source = await startBackupSource(t);
+  const pauses = scratch(t);
+  chownSync(pauses, IMAGE_USER, IMAGE_USER);
+  // The pause is replaced: it logs itself, and switches from a dead endpoint to the server.
+  const [shell, flag, script, name] = wait.command as string[];
+  const prelude = `sleep() { echo >>/tmp/log; ETCDCTL_ENDPOINTS=${source.endpoint}; }; export ETCDCTL_ENDPOINTS=127.0.0.1:0`;
+  const entrypoint = [shell!, flag!, `${prelude}; ${script}`, name!];
+  const { code, stderr } = await runInImage([], { entrypoint, mounts: [{ source: pauses, target: '/tmp' }] });
+  assert.equal(code, 0, stderr);
+  assert.equal(readFileSync(join(pauses, 'log'), 'utf8'), '\n');
+});
+
+test('no job repeats a backup', () => {
+  const { backoffLimit, template } = parse(manifest('backup-cronjob.yaml')).spec.jobTemplate.spec;
+  assert.deepEqual([backoffLimit, template.spec.restartPolicy], [0, 'Never']);
+  assert.doesNotMatch(manifest('etcdkit-backup.service'), /^Restart/m);
+});
+
+test('each job takes its destination from one variable, and can reach S3', () => {
+  for (const job of ['backup', 'verify', 'list', 'drill']) {
+    const unit = manifest(`etcdkit-${job}.service`);
+    assert.deepEqual(unit.match(/^.*\/var\/backups.*/gm), ['Environment=DESTINATION=/var/backups/etcd']);
+    for (const line of unit.match(/^ExecStart=.*/gm)!) assert.match(line, / \$\{DESTINATION\} /);
+    assert.doesNotMatch(unit, /^PrivateNetwork/m);
+
+    const cronJob = manifest(job === 'verify' ? 'cronjob.yaml' : `${job}-cronjob.yaml`);
+    const { initContainers = [], containers } = parse(cronJob).spec.jobTemplate.spec.template.spec;
+    assert.equal(cronJob.match(/name: DESTINATION/g)!.length, 1);
+    for (const { args, env, envFrom } of [...initContainers.slice(1), ...containers]) {
+      assert.ok(args.includes('$(DESTINATION)'));
+      assert.deepEqual(env, [{ name: 'DESTINATION', value: '/backups' }]);
+      assert.deepEqual(envFrom, [{ secretRef: { name: 'etcdkit-s3', optional: true } }]);
+    }
+  }
+});
+
 test('both backup jobs keep the same backups, and the CronJob names its source', () => {
-  const { args } = podOf('backup-cronjob.yaml').initContainers[0] as { args: string[] };
+  const { args } = podOf('backup-cronjob.yaml').initContainers[1] as { args: string[] };
   const rules = args.filter((word) => word.startsWith('--keep'));
   assert.deepEqual(rules, ['--keep=7', '--keep-daily=14', '--keep-weekly=8', '--keep-monthly=12']);
   assert.deepEqual(manifest('etcdkit-backup.service').match(/--keep\S+/g), rules);

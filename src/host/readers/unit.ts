@@ -1,6 +1,7 @@
 /** Reads etcd from the files of a systemd unit. Source: systemd.unit(5), systemd.service(5), systemd.exec(5). */
 import { basename, posix } from 'node:path';
 import { isFile } from '../../base/fs/directory.ts';
+import { ToolError } from '../../errors.ts';
 import { dataDirOf, HOLD_DROP_IN, type Host, localPathIn, type Service, shownPathOf } from '../host.ts';
 import { findProgram, isWrapperScript } from '../program.ts';
 import { linkAt, type Root } from '../root.ts';
@@ -290,9 +291,18 @@ function filesOf(root: Root, name: string): string[] {
   return [unit, ...sorted.map((file) => folders.flatMap((one) => first(file, one) ?? [])[0]!).filter(isFile)];
 }
 
-/** Returns the `ExecStart` lines of a unit. */
-export const readStartLines = (root: Root, name: string): string[] =>
-  readServiceSection(root, name, filesOf(root, name)).directives.get('ExecStart') ?? [];
+/** Returns the words of each `ExecStart` of a unit. Variables are empty if this user may not read their files. */
+export function readStartCommands(root: Root, name: string): string[][] {
+  const { directives } = readServiceSection(root, name, filesOf(root, name));
+  const lines = directives.get('ExecStart') ?? [];
+  let environment: Record<string, string> = {};
+  try {
+    ({ environment } = variablesOf(root, directives));
+  } catch (error) {
+    if (!(error instanceof ToolError) || error.code !== 'io.permission') throw error;
+  }
+  return lines.map((line) => parseCommand(line, environment));
+}
 
 /**
  * Returns etcd and its arguments, or nothing if the words start another program. `isPlain` is false if a shell may change

@@ -32,7 +32,8 @@ async function nextCommand(operator: Operator, host: Host, command: string): Pro
 export const nightlyBackup: Scenario = {
   name: 'nightly-backup',
   title: 'installs the release archive, and stores a good backup with its units',
-  async run({ h1 }, operator) {
+  async run(cluster, operator) {
+    const { h1 } = cluster;
     await h1.run('rm /usr/local/bin/etcdkit; cp /rig/release/* .');
     await follow(operator, h1, 'installBinary');
     await follow(operator, h1, 'nightlyBackup', `etcdkit-${VERSION}-${PLATFORM}`);
@@ -42,9 +43,41 @@ export const nightlyBackup: Scenario = {
     await follow(operator, h1, 'backupAlert', `etcdkit-${VERSION}-${PLATFORM}`);
     await follow(operator, h1, 'weeklyDrill', `etcdkit-${VERSION}-${PLATFORM}`);
     await h1.run('systemctl disable --now etcdkit-list.timer etcdkit-drill.timer');
+    await assertWaitsForEtcd(cluster);
+    await assertTakesDestination(h1);
     await follow(operator, h1, 'findCause');
   },
 };
+
+/** Starts the job before etcd, as the timer does after a boot. */
+async function assertWaitsForEtcd(cluster: Cluster): Promise<void> {
+  const { h1 } = cluster;
+  await cluster.stopMember(h1);
+  await h1.run('systemctl start --no-block etcdkit-backup.service');
+  await h1.waitUntil('pgrep -fx "sleep 10"');
+  // A second start joins the running job, and has its result.
+  await h1.run('start_etcd; systemctl start etcdkit-backup.service');
+  assert.equal(Number(await h1.run('ls /var/backups/etcd | wc -l')), 2);
+}
+
+/** Runs the unchanged units with a bucket and with another folder. */
+async function assertTakesDestination(host: Host): Promise<void> {
+  const runJobs = (destination: string): string =>
+    `echo DESTINATION=${destination} >>/etc/etcdkit.env
+    systemctl reset-failed 'etcdkit-*'
+    for job in backup verify list drill; do systemctl start etcdkit-$job.service || exit; done`;
+  await host.run(`cp etcdkit-*/packaging/nightly/etcdkit-verify.service /etc/systemd/system/
+    cp /etc/etcdkit.env etcdkit.env
+    mkdir -p jobs/backups
+    systemd-run -q --unit jobs-s3 /rig/bin/rclone serve s3 ~/jobs --addr 127.0.0.1:8334 --auth-key key,secret --config ''
+    wait_until curl -s http://127.0.0.1:8334
+    printf '%s\\n' AWS_ENDPOINT_URL=http://127.0.0.1:8334 AWS_ACCESS_KEY_ID=key AWS_SECRET_ACCESS_KEY=secret >>/etc/etcdkit.env`);
+  await host.run(`${runJobs('s3://backups/etcd')}; ls jobs/backups/etcd/*.gz`);
+  await host.run(`${runJobs('/srv/backups')}; ls /srv/backups/*.gz`);
+  assert.notEqual((await host.attempt(runJobs('/var/tmp/backups'))).status, 0);
+  await host.waitUntil(`journalctl -u etcdkit-backup -o cat -g '^DESTINATION must be'`);
+  await host.run('cp etcdkit.env /etc/; systemctl stop jobs-s3; systemctl reset-failed etcdkit-backup');
+}
 
 export const defragCluster: Scenario = {
   name: 'defrag-cluster',
