@@ -45,7 +45,7 @@ async function connect(timeoutMs: number): Promise<S3Connection> {
       hint: 'set HOME; / will do',
     });
   const sdk = await import('./sdk.ts');
-  const settings = await readSettings(sdk);
+  const settings = readSettings(sdk);
   const requestHandler = createRequestHandler(sdk, settings, timeoutMs);
   const options = { ...settings.options, region: settings.region, requestHandler };
   let latest = new sdk.S3Client(options);

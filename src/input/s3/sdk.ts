@@ -13,7 +13,7 @@ export {
   type S3ClientConfig,
   UploadPartCommand,
 } from '@aws-sdk/client-s3';
-export { loadSharedConfigFiles } from '@smithy/core/config';
+export { externalDataInterceptor, getHomeDir } from '@smithy/core/config';
 export { HttpProxyAgent } from 'http-proxy-agent';
 export { HttpsProxyAgent } from 'https-proxy-agent';
 export { getProxyForUrl } from 'proxy-from-env';

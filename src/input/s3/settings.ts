@@ -1,6 +1,7 @@
 /** Reads the `AWS_*` variables and the profile, where the SDK would read them by other rules than the AWS CLI. */
 import { ToolError } from '../../errors.ts';
 import { readTextFile } from '../../base/fs/small-file.ts';
+import { loadProfiles } from './profiles.ts';
 import type * as Sdk from './sdk.ts';
 
 const DEFAULT_REGION = 'us-east-1';
@@ -24,22 +25,22 @@ const variable = (...names: string[]): string | undefined =>
   names.map((suffix) => process.env[`AWS_${suffix}`]).find(Boolean);
 
 /** Throws `s3.failed` for an invalid setting. */
-export async function readSettings(sdk: typeof Sdk): Promise<S3Settings> {
-  const { configFile, credentialsFile } = await sdk.loadSharedConfigFiles({ ignoreCache: true });
+export function readSettings(sdk: typeof Sdk): S3Settings {
+  const sections = loadProfiles(sdk);
   const chosen = variable('PROFILE', 'DEFAULT_PROFILE');
   const name = chosen ?? 'default';
-  if (chosen && !configFile[name] && !credentialsFile[name])
+  if (chosen && !sections.has(`profile.${name}`))
     throw new ToolError('s3.failed', `there is no AWS profile "${name}"`, {
       hint: 'set AWS_PROFILE to a profile in ~/.aws/config, or unset it',
     });
-  const profile = { ...configFile[name], ...credentialsFile[name] };
+  const profile = sections.get(`profile.${name}`) ?? {};
   const setting = (key: string): string | undefined => variable(key.toUpperCase()) ?? profile[key];
   const region = variable('REGION', 'DEFAULT_REGION') ?? profile['region'] ?? DEFAULT_REGION;
   if (!isRegion(region))
     throw new ToolError('s3.failed', 'the region of S3 is not valid', {
       hint: 'set AWS_REGION to a name such as eu-west-1',
     });
-  const services = configFile[`services.${profile['services']}`];
+  const services = sections.get(`services.${profile['services']}`);
   const ignoreConfiguredEndpointUrls = isTrue(setting('ignore_configured_endpoint_urls'));
   const configured =
     variable('ENDPOINT_URL_S3', 'ENDPOINT_URL') ?? services?.['s3.endpoint_url'] ?? profile['endpoint_url'];

@@ -39,7 +39,7 @@ test('names the bucket in the path of another server, unless the style is virtua
   await S3Stub.start(t);
   for (const [style, expected] of Object.entries({ auto: true, path: true, virtual: false })) {
     setConfig(t, `[default]\ns3 =\n  addressing_style = ${style}`);
-    assert.equal((await readSettings(sdk)).options.forcePathStyle, expected, style);
+    assert.equal(readSettings(sdk).options.forcePathStyle, expected, style);
   }
 });
 
@@ -47,8 +47,7 @@ test('reads the settings that choose an endpoint of AWS', async (t) => {
   await S3Stub.start(t);
   const section = 's3 =\n  use_accelerate_endpoint = true\n  use_dualstack_endpoint = True';
   setConfig(t, `[default]\nignore_configured_endpoint_urls = true\n${section}`);
-  const { endpoint, forcePathStyle, useAccelerateEndpoint, useDualstackEndpoint } = (await readSettings(sdk))
-    .options;
+  const { endpoint, forcePathStyle, useAccelerateEndpoint, useDualstackEndpoint } = readSettings(sdk).options;
   assert.deepEqual(
     [endpoint, forcePathStyle, useAccelerateEndpoint, useDualstackEndpoint],
     [undefined, false, true, true],
