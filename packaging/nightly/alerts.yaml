@@ -53,7 +53,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: 'The backups in {{ $labels.directory }} were not checked for 26 hours'
-      # In S3, a series disappears with its last object.
+      # In S3, a folder disappears with its last object.
       - alert: EtcdBackupSeriesGone
         expr: >-
           etcdkit_backup_check_timestamp_seconds offset 1d

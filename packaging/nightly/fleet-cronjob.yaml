@@ -19,8 +19,8 @@ spec:
           # An eviction or a lost node does not count as an attempt.
           - action: Ignore
             onPodConditions: [{ type: DisruptionTarget, status: 'True' }]
-          # 3 is damage, and 2 a wrong flag. 1 is a stale series, or storage that does not answer.
-          # To retry after an outage of the storage, remove 1; a stale series then costs the same retries.
+          # 3 is damage, and 2 a wrong flag. 1 is a stale folder, or storage that does not answer.
+          # To retry after an outage of the storage, remove 1; a stale folder then costs the same retries.
           - action: FailIndex
             onExitCodes: { containerName: verify, operator: In, values: [1, 2, 3] }
       template:

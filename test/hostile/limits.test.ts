@@ -305,7 +305,7 @@ const LARGE: Record<string, Case> = {
         for (const name of 'abc') symlinkSync(`../${level + 1}`, join(directory, `f/${level}/${name}`));
       writeFileSync(join(directory, 'f/20/b.db'), BACKUP);
     },
-    runs: { 'verify --recursive f': /1 series: 1 good/ },
+    runs: { 'verify --recursive f': /1 folder: 1 good/ },
   },
 };
 

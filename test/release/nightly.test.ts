@@ -164,7 +164,7 @@ for (const [name, backups, code, alerts] of CASES) {
   });
 }
 
-test('alerts on one stale series of a fleet, and on one that disappears', async (t) => {
+test('alerts on one stale folder of a fleet, and on one that disappears', async (t) => {
   const volumes = volumesOf(t);
   for (const [name, ageHours] of Object.entries({ fresh: 2, gone: 2, stale: 30 })) {
     mkdirSync(join(volumes.backups, name));

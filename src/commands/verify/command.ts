@@ -24,7 +24,7 @@ const FLAGS = {
   'max-age': SHARED_FLAGS['max-age'],
   exclude: SHARED_FLAGS.exclude,
   newest: SHARED_FLAGS.newest,
-  recursive: { kind: 'boolean', text: 'Check each folder with backups below the input as one series' },
+  recursive: { kind: 'boolean', text: 'Check each folder with backups below the input on its own' },
   shard: { kind: 'text', text: 'With --recursive, check only part I of N, as I/N; I counts from 0' },
   'write-out': { ...METRICS_FLAGS['write-out'], isCommandOnly: true },
   output: { ...METRICS_FLAGS.output, isCommandOnly: true },

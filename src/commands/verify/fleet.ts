@@ -1,4 +1,4 @@
-/** `verify --recursive`: verifies each series below the given folders on its own, or those of one shard. */
+/** `verify --recursive`: verifies each folder of backups below the inputs on its own, or those of one shard. */
 import { createHash } from 'node:crypto';
 import { Pacer } from '../../base/work/pacer.ts';
 import type { Context } from '../../context.ts';
@@ -12,11 +12,11 @@ import type { VerifiedSeries } from './series-row.ts';
 
 /** The options of `verify` for the backups of many clusters. */
 export interface FleetOptions {
-  /** Treats each folder below the inputs that holds backups as a series of its own. The result is in `fleet`. */
+  /** Checks each folder with backups below the inputs on its own. The result is in `fleet`. */
   recursive?: boolean | undefined;
-  /** With `recursive`, the part of the series to check, as `I/N`. I counts from 0. */
+  /** With `recursive`, the part of the folders to check, as `I/N`. I counts from 0. */
   shard?: string | undefined;
-  /** With `recursive`, receives each series as soon as it is checked. */
+  /** With `recursive`, receives each folder as soon as it is checked. */
   onSeries?: ((series: VerifiedSeries) => void | Promise<void>) | undefined;
 }
 
@@ -29,7 +29,7 @@ interface FleetRun extends FleetOptions {
 
 const FAILURES_WORST_FIRST = ['damaged', 'missing', 'unchecked', 'changed', 'foreign', 'too-old'] as const;
 
-/** Verifies one series at a time. Throws `usage` for an invalid shard. */
+/** Verifies one folder at a time. Throws `usage` for an invalid shard. */
 export async function verifyFleet(
   roots: readonly string[],
   options: FleetRun,
@@ -46,7 +46,7 @@ export async function verifyFleet(
     for await (const found of walkSeries(root, { exclude, newest, isNightly: true, onSkipped }, context)) {
       await pacer.yieldIfDue();
       foundCount++;
-      // An obstacle may hide series of any shard, and another shard may not meet it.
+      // An obstacle may hide folders of any shard, and another shard may not meet it.
       if (!found.isObstacle && shardOf(found.name, count) !== index) continue;
       const list = await found.list();
       const row = toSeriesRow(list.path, await options.verify(list));
@@ -70,7 +70,7 @@ export async function verifyFleet(
   };
 }
 
-/** Returns the shard of a series. The pods of one Job can run different releases, so this must never change. */
+/** Returns the shard of a folder. The pods of one Job can run different releases, so this must never change. */
 function shardOf(name: string, count: number): number {
   return createHash('sha256').update(name).digest().readUInt32BE(0) % count;
 }

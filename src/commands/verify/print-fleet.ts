@@ -1,4 +1,4 @@
-/** Prints the result of `verify --recursive`: one row for each series, and the totals. */
+/** Prints the result of `verify --recursive`: one row for each folder, and the totals. */
 import { escapeControls } from '../../base/text/go-text.ts';
 import { plural } from '../../base/text/humanize.ts';
 import { timeText } from '../../base/text/time.ts';
@@ -20,7 +20,7 @@ const isShown = ({ flags }: Call, series: VerifiedSeries): boolean =>
 
 const verdictWords = ({ verdict }: VerifiedSeries): string => verdict.replace('-', ' ');
 
-/** Prints one series while the check runs, in the formats that allow it. */
+/** Prints one folder while the check runs, in the formats that allow it. */
 export function printSeries(call: Call, format: Format | 'prometheus', series: VerifiedSeries): void {
   if (!isShown(call, series)) return;
   if (format === 'jsonl') writeReport(`${encodeJson(series as object as ReportValue)}\n`);
@@ -59,10 +59,11 @@ function describeSeries(series: VerifiedSeries): string {
   return figures.flat().join(', ') + (worst ? `; ${worst.path}: ${worst.reason}` : '');
 }
 
-/** Returns the last line, such as `50 of 200 series in shard 0/4: 49 good, 1 too old`. */
+/** Returns the last line, such as `50 of 200 folders in shard 0/4: 49 good, 1 too old`. */
 export function seriesCountLine({ shard, foundCount, series }: VerifiedFleet): string {
   const counts = new Map([['good', 0]]);
   for (const words of series.map(verdictWords)) counts.set(words, (counts.get(words) ?? 0) + 1);
-  const subject = shard === null ? 'series' : `of ${foundCount} series in shard ${shard}`;
-  return `${series.length} ${subject}: ${Array.from(counts, ([words, count]) => `${count} ${words}`).join(', ')}\n`;
+  const found = plural(foundCount, 'folder');
+  const subject = shard === null ? found : `${series.length} of ${found} in shard ${shard}`;
+  return `${subject}: ${Array.from(counts, ([words, count]) => `${count} ${words}`).join(', ')}\n`;
 }

@@ -35,7 +35,7 @@ export interface VerifyResult {
   tooOld: boolean;
   /** Doubts about the inputs as a series of backups, and the warnings of each input. They do not change the verdict. */
   warnings: string[];
-  /** With `recursive`, the series. `inputs` is then empty, and the fields about the newest input are null. */
+  /** With `recursive`, the folders. `inputs` is then empty, and the fields about the newest input are null. */
   fleet: VerifiedFleet | null;
 }
 

@@ -1,17 +1,17 @@
-/** The result of `verify --recursive`. It keeps a few figures of each series, and no report of a backup. */
+/** The result of `verify --recursive`. It keeps a few figures of each folder, and no report of a backup. */
 import type { BackupState } from './states.ts';
 
-/** The series below the given folders. */
+/** The folders of backups below the inputs. */
 export interface VerifiedFleet {
   /** The shard that was checked, such as `0/4`. */
   shard: string | null;
-  /** Number of series in all shards. */
+  /** Number of folders in all shards. */
   foundCount: number;
-  /** The series of this shard, in the order of the check. */
+  /** The folders of this shard, in the order of the check. */
   series: VerifiedSeries[];
 }
 
-/** The backups of one cluster. */
+/** The backups in one folder. */
 export interface VerifiedSeries {
   /** Path or URL of the folder. */
   path: string;
@@ -39,7 +39,7 @@ export interface VerifiedSeries {
   tooOld: boolean;
   /** Names of the alarms in its backups, such as `NOSPACE`. */
   alarms: string[];
-  /** Doubts about the series. They do not change the verdict. */
+  /** Doubts about the folder. They do not change the verdict. */
   warnings: string[];
 }
 

@@ -25,7 +25,7 @@ const TESTS = flagEffectTests(
     'max-age': ['verify old', '--max-age 1h', /is older than --max-age 1h/],
     exclude: ['verify old', '--exclude a.db', /^2 backups/m],
     newest: ['verify old', '--newest 1', /^2 backups/m],
-    recursive: ['verify old', '--recursive', /^1 series/m],
+    recursive: ['verify old', '--recursive', /^1 folder/m],
     shard: ['verify old --recursive', '--shard 0/2', /in shard 0\/2/],
     quick: ['verify backup.db', '--quick', /only partly checked/],
     layers: ['verify backup.db', '--layers pages', /checked +pages;/],

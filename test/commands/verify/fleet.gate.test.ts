@@ -13,7 +13,7 @@ import { scratch } from '../../support/scratch.ts';
 const BACKUP = readFixture('snap/snap-3.6.db');
 const SHARDS = ['0/4', '1/4', '2/4', '3/4'];
 
-/** Returns `NAME VERDICT GOOD-COUNT` for each series. */
+/** Returns `NAME VERDICT GOOD-COUNT` for each folder. */
 async function rowsOf(root: string, options: VerifyOptions = {}): Promise<string[]> {
   const { fleet } = await verify(root, { recursive: true, ...options });
   return fleet!.series.map(
@@ -21,7 +21,7 @@ async function rowsOf(root: string, options: VerifyOptions = {}): Promise<string
   );
 }
 
-/** Returns a directory with a good, a stale and a damaged series in `fleet`. The good one has an older, damaged backup. */
+/** Returns a directory with a good, a stale and a damaged folder in `fleet`. The good one has an older, damaged backup. */
 function writeFleet(t: TestContext): string {
   const directory = scratch(t);
   for (const name of ['good', 'stale', 'torn'])
@@ -33,7 +33,7 @@ function writeFleet(t: TestContext): string {
   return directory;
 }
 
-test('takes the dated subfolders of each layout as one series', async (t) => {
+test('takes the dated subfolders of each layout as one folder', async (t) => {
   const root = scratch(t);
   for (const [name, filesOf] of Object.entries(LAYOUTS))
     for (const day of [1, 2]) writeFiles(join(root, 'eu', name), await filesOf(BACKUP, day));
@@ -62,7 +62,7 @@ test('keeps clusters apart whose folders only resemble those of a layout', async
   ]);
 });
 
-test('reports a series without a usable backup, and a loop of links', async (t) => {
+test('reports a folder without a usable backup, and a loop of links', async (t) => {
   const root = writeFiles(scratch(t), {
     '.snapshot/1.db': BACKUP,
     'a/1.db': BACKUP,
@@ -99,14 +99,14 @@ test('lists the subfolder of a layout once, also if it has links to itself', asy
   );
 });
 
-test('applies --newest and --max-age to each series, and exits with the worst verdict', async (t) => {
+test('applies --newest and --max-age to each folder, and exits with the worst verdict', async (t) => {
   const directory = writeFleet(t);
   const run = (flags: string) => runCommand(`verify fleet --recursive ${flags}`.split(' '), { directory });
   const { exitCode, stdout } = await run('--newest 1 --max-age 26h');
   assert.equal(exitCode, 3);
   assert.match(stdout, /^GOOD +fleet\/good +1 backup, newest \S+, revision 3\nTOO OLD +fleet\/stale /);
   assert.match(stdout, /^DAMAGED +fleet\/torn +0 of 1 backup good, .* fleet\/torn\/1\.db: /m);
-  assert.match(stdout, /\n3 series: 1 good, 1 too old, 1 damaged\n$/);
+  assert.match(stdout, /\n3 folders: 1 good, 1 too old, 1 damaged\n$/);
   const stale = await run('--newest 1 --max-age 26h --exclude torn --quiet');
   assert.deepEqual([stale.exitCode, stale.stdout.match(/fleet\/\w+/g)], [1, ['fleet/stale']]);
   assert.match((await run('--exclude torn')).stdout, /^DAMAGED +fleet\/good +1 of 2 backups good/);
@@ -118,7 +118,7 @@ test('applies --newest and --max-age to each series, and exits with the worst ve
   );
 });
 
-test('writes one set of metrics for each series', async (t) => {
+test('writes one set of metrics for each folder', async (t) => {
   const directory = writeFleet(t);
   const line = 'verify fleet --recursive --newest 1 --max-age 26h -w prometheus -o fleet.prom';
   assert.match((await runCommand(line.split(' '), { directory })).stdout, /^TOO OLD +fleet\/stale /m);
@@ -136,7 +136,7 @@ test('writes one set of metrics for each series', async (t) => {
   );
 });
 
-test('gives each series to one fixed shard, which alone downloads it', async (t) => {
+test('gives each folder to one fixed shard, which alone downloads it', async (t) => {
   const stub = await S3Stub.start(t);
   for (const name of 'abcfgh') stub.objects.set(`all/${name}/1.db`, BACKUP);
   const downloads: string[] = [];
@@ -166,7 +166,7 @@ test('fails in every shard if a prefix cannot be listed', async (t) => {
 test('succeeds for an empty shard, but not for a root without a series', async (t) => {
   const root = writeFiles(scratch(t), { 'a/1.db': BACKUP });
   const { exitCode, stdout } = await runCommand(['verify', root, '--recursive', '--shard', '0/4']);
-  assert.deepEqual([exitCode, stdout], [0, '0 of 1 series in shard 0/4: 0 good\n']);
+  assert.deepEqual([exitCode, stdout], [0, '0 of 1 folder in shard 0/4: 0 good\n']);
   const bare = scratch(t);
   writeFileSync(join(bare, 'README.md'), '');
   for (const path of [bare, scratch(t), join(root, 'absent')])

@@ -5,7 +5,7 @@ import { commandsIn, readPage } from '../../support/pages.ts';
 import type { Cluster } from '../cluster.ts';
 import type { Scenario } from '../scenario.ts';
 
-const SERIES = Array.from({ length: 200 }, (_, index) => `team-${index % 5}/cluster-${index}`);
+const FOLDERS = Array.from({ length: 200 }, (_, index) => `team-${index % 5}/cluster-${index}`);
 /** By their names, these belong to the shards 1 and 2. */
 const DAMAGED = 'team-2/cluster-7';
 const STALE = 'team-1/cluster-1';
@@ -26,12 +26,12 @@ async function listPods({ h1 }: Cluster): Promise<Pod[]> {
   return (JSON.parse(await h1.run('kube get pods -l job-name=fleet -o json')) as { items: Pod[] }).items;
 }
 
-/** Serves a bucket with one backup for each series, and stores the variables for it in the Secret of the manifest. */
+/** Serves a bucket with one backup for each folder, and stores the variables for it in the Secret of the manifest. */
 async function serveBucket({ h1 }: Cluster): Promise<void> {
   await h1.run(`
     quietly ctl snapshot save fleet.db
     gzip fleet.db
-    for name in ${SERIES.join(' ')}; do mkdir -p s3/backups/$name; ln fleet.db.gz s3/backups/$name/etcd.db.gz; done
+    for name in ${FOLDERS.join(' ')}; do mkdir -p s3/backups/$name; ln fleet.db.gz s3/backups/$name/etcd.db.gz; done
     rm s3/backups/{${DAMAGED},${STALE}}/etcd.db.gz
     head -c 20000 fleet.db.gz >s3/backups/${DAMAGED}/etcd.db.gz
     cp fleet.db.gz s3/backups/${STALE}/etcd.db.gz
@@ -58,7 +58,7 @@ async function startJob({ h1 }: Cluster): Promise<void> {
 
 export const fleet: Scenario = {
   name: 'fleet',
-  title: 'checks 200 series in 4 shards, names a damaged and a stale one, and retries lost pods',
+  title: 'checks 200 folders in 4 shards, names a damaged and a stale one, and retries lost pods',
   async run(cluster) {
     const { h1, hosts } = cluster;
     await cluster.runOnEach('import_images /rig/etcdkit.tar');
@@ -88,7 +88,7 @@ export const fleet: Scenario = {
       ([, verdict, name]) => `${name} ${verdict}`,
     );
     const verdicts: Record<string, string> = { [DAMAGED]: 'DAMAGED', [STALE]: 'TOO OLD' };
-    assert.deepEqual(rows.sort(), SERIES.map((name) => `${name} ${verdicts[name] ?? 'GOOD'}`).sort());
+    assert.deepEqual(rows.sort(), FOLDERS.map((name) => `${name} ${verdicts[name] ?? 'GOOD'}`).sort());
     await h1.run(
       'kube delete job/fleet cronjob/etcdkit-fleet secret/etcdkit-fleet; systemctl stop s3; rm -r s3 fleet.db.gz',
     );
