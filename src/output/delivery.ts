@@ -5,7 +5,6 @@ import { stageFile } from '../base/fs/staging.ts';
 import { startSha256 } from '../base/hash/sha256.ts';
 import { CommandInput } from '../base/work/shell-command.ts';
 import { CorruptError } from '../errors.ts';
-import { exceedsRatio } from '../format/archive/archive.ts';
 import type { Write } from '../format/archive/writer.ts';
 import type { Context } from '../context.ts';
 
@@ -30,17 +29,15 @@ interface ArchiveSink {
 }
 
 interface Content {
-  /** Size of the files before compression. */
-  unpackedBytes: number;
   send: (write: Write) => Promise<void>;
   /** Throws unless the staged file at `path` holds the content that was sent. */
   verify: (path: string) => Promise<void>;
 }
 
-/** Opens the destination, sends it the content, and closes it. Warns if `openInput` would reject its compression ratio. */
+/** Opens the destination, sends it the content, and closes it. */
 export async function deliver(
   to: Destination,
-  { unpackedBytes, send, verify }: Content,
+  { send, verify }: Content,
   context: Context,
 ): Promise<{ sizeBytes: number; sha256: Buffer }> {
   const sink = sinkFor(to, verify, context);
@@ -54,10 +51,6 @@ export async function deliver(
     });
     const sha256 = hash.digest();
     await sink.finish(sha256);
-    if (exceedsRatio({ unpackedBytes, packedBytes: sizeBytes }))
-      context.notice?.(
-        'the output exceeds the limit on the compression ratio: unpack it with tar or gunzip to use it',
-      );
     return { sizeBytes, sha256 };
   } finally {
     await sink.discard();

@@ -86,7 +86,6 @@ export class OutputFile {
     await deliver(
       { file: name, mode: PRIVATE_MODE, canReplace: this.#canReplace },
       {
-        unpackedBytes: sizeBytes,
         send: (write) => writeArchive([{ name, sizeBytes, chunks }], 'db.gz', write),
         verify: (file) =>
           assertReadsBack(file, [{ name, sha256: hash.digest('hex') }], this.#context.signal, {

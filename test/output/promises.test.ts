@@ -46,7 +46,6 @@ test('keeps the old archive if the new one fails its check', async (t) => {
   const delivery = deliver(
     { file: folder.path('out.gz'), canReplace: true },
     {
-      unpackedBytes: 3,
       send: async (write) => write(Buffer.from('new')),
       verify: async () => assert.fail('unreadable'),
     },

@@ -121,7 +121,6 @@ async function create(options: CreateOptions, context: Context, opened?: OpenedI
     const fingerprint = readMemberFingerprint(contents.input);
     const files = listFiles(contents, container, context);
     const content = {
-      unpackedBytes: files.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0),
       async send(write: Write) {
         await writeArchive(files, container, write);
         if (readMemberFingerprint(contents.input) !== fingerprint) throw changed(source);

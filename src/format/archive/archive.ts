@@ -31,10 +31,15 @@ const DEFAULT_LIMITS: ArchiveLimits = { sizeBytesMax: 256 * 2 ** 30, ratioMax: 2
  */
 const RATIO_FREE_BYTES = 2 ** 30;
 
+/** Returns the smallest compressed size with which a reader accepts this much content by default. */
+export function packedBytesMin(unpackedBytes: number): number {
+  return unpackedBytes > RATIO_FREE_BYTES ? Math.ceil(unpackedBytes / DEFAULT_LIMITS.ratioMax) : 0;
+}
+
 /** Returns whether a reader rejects an archive for its compression ratio. */
-export function exceedsRatio(
+function exceedsRatio(
   { unpackedBytes, packedBytes }: { unpackedBytes: number; packedBytes: number },
-  ratioMax = DEFAULT_LIMITS.ratioMax,
+  ratioMax: number,
 ): boolean {
   return unpackedBytes > Math.max(RATIO_FREE_BYTES, ratioMax * packedBytes);
 }
