@@ -1,4 +1,4 @@
-/** The things that a Kubernetes cluster needs besides etcd's data: its encryption keys, its CA and its version. */
+/** The things that a Kubernetes cluster needs besides etcd's data: its encryption keys, its CA, its token and its version. */
 import { createHash } from 'node:crypto';
 import { fromLatin1, latin1 } from '../base/bytes/order.ts';
 import { joinWithAnd, plural } from '../base/text/humanize.ts';
@@ -27,6 +27,8 @@ export interface KubeNeeds {
   encryptionKeys: NeededKey[];
   /** The versions of Kubernetes that the live Nodes report, the most used first. Empty if no Node is readable. */
   nodeVersions: NodeVersion[];
+  /** For k3s and RKE2, the first 12 hex digits of the SHA-256 of the token that a restore needs. Otherwise empty. */
+  tokenHashes: string[];
 }
 
 /** The Nodes that report one version of Kubernetes. */
@@ -45,7 +47,7 @@ interface StoredObject {
 
 /** Returns undefined if nothing shows that the rows are those of Kubernetes. Reads only the recent records and the Nodes. */
 export async function readKubeNeeds(
-  { keys, rootCa, recentRevision, lastLease, nodes }: KubeTraces,
+  { keys, rootCa, recentRevision, lastLease, nodes, tokenHashes }: KubeTraces,
   rows: Pick<BackendView, 'scan' | 'get'>,
   { pacer, keyring }: { pacer: Pacer; keyring?: Keyring | undefined },
 ): Promise<KubeNeeds | undefined> {
@@ -78,7 +80,7 @@ export async function readKubeNeeds(
   );
   const lease = lastLease && lastLease.main < recentRevision ? readObject(lastLease) : undefined;
   if (lease && isObject(lease)) recent.unshift(lease);
-  const hasTraces = keys.length > 0 || rootCa !== undefined;
+  const hasTraces = keys.length > 0 || rootCa !== undefined || tokenHashes.length > 0;
   if (recent.length === 0 && nodes.length === 0 && !hasTraces) return undefined;
   // Loaded on demand, since other data does not need the tables of Kubernetes.
   const { decodeKubeletVersion, decodeKubeValue } = await import('../format/kube/value.ts');
@@ -107,6 +109,7 @@ export async function readKubeNeeds(
     caFingerprints: typeof pem === 'string' ? listFingerprints(pem) : [],
     encryptionKeys: keys,
     nodeVersions: nodeVersions.sort((a, b) => b.nodeCount - a.nodeCount),
+    tokenHashes,
   };
 }
 
@@ -139,15 +142,19 @@ function nameKey({ provider, name }: NeededKey): string {
   return provider === 'kms' ? `the KMS ${name}` : `the ${provider} key ${name}`;
 }
 
-/** Returns a phrase such as `the aescbc key key1 for 12 objects`. */
-export function describeKeys(keys: readonly NeededKey[]): string {
+/** Returns a phrase such as `the aescbc key key1 for 12 objects`. It is empty if neither a key nor a token is needed. */
+export function describeNeeds(needs: KubeNeeds | null): string {
+  const { encryptionKeys: keys = [], tokenHashes = [] } = needs ?? {};
   const phrases = keys.slice(0, ITEMS_SHOWN).map((key) => {
     const isUnchecked = key.provider === 'kms' && key.status === 'unchecked';
     const remark = isUnchecked ? ' (not checked)' : key.status === 'decrypted' ? ' (decrypted)' : '';
     return `${nameKey(key)} for ${plural(key.objectCount, 'object')}${remark}`;
   });
   const restCount = keys.length - phrases.length;
-  return joinWithAnd(restCount > 0 ? [...phrases, plural(restCount, 'more key')] : phrases);
+  if (restCount > 0) phrases.push(plural(restCount, 'more key'));
+  const hashes = tokenHashes.slice(0, ITEMS_SHOWN).join(' or ');
+  if (hashes) phrases.push(`the server token of k3s or RKE2 (hash ${hashes})`);
+  return phrases.length > 0 ? joinWithAnd(phrases) : '';
 }
 
 /** Returns a sentence for each key that `file` lacks, or has with another secret. */

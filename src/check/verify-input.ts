@@ -23,7 +23,7 @@ import {
 
 export interface VerifySnapshotOptions
   extends
-    Pick<CheckOptions, 'follower' | 'isStrict' | 'keyring'>,
+    Pick<CheckOptions, 'follower' | 'isStrict' | 'keyring' | 'keyringLabel'>,
     Omit<InputOptions, 'skipsLevelCopy' | 'appliesWalToFile' | 'isInPlace'> {
   layers?: readonly Layer[] | undefined;
   isQuick?: boolean | undefined;
@@ -46,6 +46,7 @@ export async function verifySnapshot(
     const checked = await input.withDisplayPaths(
       verifyOpened(input, {
         ...options,
+        ...(await loadIncludedKeys(input, options)),
         onFinding: (_name, finding) => onFinding(finding),
       }),
     );
@@ -61,6 +62,16 @@ export async function verifySnapshot(
     const report = unreadableReport(path, error, onFinding);
     return withRecoverCommand(report, { path: inputDisplayName(path), walDir: options.walDir });
   }
+}
+
+/** Returns the keys that a bundle includes, unless the caller has given others. */
+async function loadIncludedKeys(
+  { includedFiles }: OpenedInput,
+  { keyring }: VerifySnapshotOptions,
+): Promise<Pick<CheckOptions, 'keyring' | 'keyringLabel'> | undefined> {
+  if (keyring || includedFiles.size === 0) return undefined;
+  const keys = (await import('./keyring-file.ts')).findIncludedKeys(includedFiles);
+  return keys && { keyring: keys.keyring, keyringLabel: keys.label };
 }
 
 /** Returns whether all layers are asked for, and the input has only that of the WAL. */
@@ -103,6 +114,7 @@ async function check(
     onFinding,
     follower: options.follower,
     keyring: options.keyring,
+    keyringLabel: options.keyringLabel,
     isStrict: options.isStrict ?? true,
     checkFacts: await loadFactCheck(input, options),
   });

@@ -1,7 +1,7 @@
 /**
  * `snapshot save` from a running server. The stream of its Maintenance service is checked on arrival, and the file is
- * verified in full before the commit. A backup that fails the check is kept under another name, because it may be
- * the only one. etcdctl keeps it under the given name.
+ * verified in full before its free pages are zeroed. A backup that fails the check is kept as it came, under
+ * another name, because it may be the only one. etcdctl keeps it under the given name.
  */
 import { dirname } from 'node:path';
 import { isThere } from '../base/fs/directory.ts';
@@ -19,17 +19,20 @@ import { CorruptError, findingOf, RefusedError, ToolError } from '../errors.ts';
 import { IncomingBackup } from '../format/backup/incoming.ts';
 import { TRAILER_SIZE } from '../format/backup/trailer.ts';
 import { formatId } from '../format/ids.ts';
-import type { Context } from '../context.ts';
+import { type Context, showWait } from '../context.ts';
 import { step } from '../base/text/step.ts';
 import { OutputFile } from './file.ts';
 import { detectOutputForm } from './name.ts';
 import { assertBackupUndamaged } from './write-backup.ts';
+import { FreePageZeroing } from './zeroing.ts';
 
 export interface FetchOptions extends Omit<EndpointOptions, 'fallbacks'> {
   /** Path of the backup to create. It must not exist, unless `canReplace` is set. `-` is stdout, and `.gz` is gzip. */
   output: string;
   /** Replaces an existing file atomically, once the new backup is verified. */
   canReplace?: boolean | undefined;
+  /** Stores the bytes of the server, as etcdctl does. By default the free pages are zeroed. */
+  keepsBytes?: boolean | undefined;
 }
 
 /** A backup that was fetched from a server. */
@@ -56,17 +59,20 @@ export async function fetchSnapshot(options: FetchOptions, context: Context): Pr
   const pacer = new Pacer({ signal: context.signal, progress: context.progress?.('fetching') });
   const saved = await file.write(async (staged) => {
     const fetched = await receiveBackup(options, staged, pacer, context);
-    pacer.step('syncing');
-    await context.disk.startSync(staged.fd);
-    staged.seal();
-    const report = await assertBackupUndamaged(staged.temporary, context).catch(async (error: unknown) => {
+    const zeroing = options.keepsBytes ? undefined : new FreePageZeroing();
+    const checking = assertBackupUndamaged(staged.temporary, context, undefined, zeroing?.checks);
+    const report = await checking.catch(async (error: unknown) => {
       // The SHA-256 was right on arrival, so a file in which it is wrong was damaged by this host's disk.
-      throw error instanceof CorruptError && !(await hasWrongDigest(staged.temporary, fetched))
-        ? keepFailed(error, staged, options, context)
-        : error;
+      if (!(error instanceof CorruptError) || (await hasWrongDigest(staged.temporary, fetched))) throw error;
+      await context.disk.startSync(staged.fd);
+      staged.seal();
+      throw keepFailed(error, staged, options, context);
     });
+    const sha256 = (await zeroing?.run(staged.file, context)) ?? fetched.sha256;
+    showWait(context, 'syncing');
+    await context.disk.startSync(staged.fd);
     const { revision = 0, keys: keyCount = 0 } = report.facts;
-    return { ...fetched, revision, keyCount, warnings: listVerifyWarnings(report) };
+    return { ...fetched, sha256, revision, keyCount, warnings: listVerifyWarnings(report) };
   });
   return { ...saved, endpoint, output, tookMs: performance.now() - began };
 }

@@ -6,7 +6,7 @@ import { startSha256 } from '../base/hash/sha256.ts';
 import { humanizeBytes } from '../base/text/humanize.ts';
 import { Pacer } from '../base/work/pacer.ts';
 import type { VerifyReport } from '../check/report.ts';
-import { verify } from '../check/verify.ts';
+import { type CheckOptions, verify } from '../check/verify.ts';
 import { CorruptError, RefusedError } from '../errors.ts';
 import { TRAILER_SIZE } from '../format/backup/trailer.ts';
 import type { Context } from '../context.ts';
@@ -80,12 +80,14 @@ export async function assertBackupUndamaged(
   path: string,
   { signal, progress }: Context,
   written?: CopiedRows,
+  checks: Pick<CheckOptions, 'follower' | 'rowHash'> = {},
 ): Promise<VerifyReport> {
   // The caller has already judged the alarms and the objects in the rows that it wrote.
   const isStrict = written === undefined;
   const rowHash = written && new RowHash();
   const report = await verify(path, {
     rowHash,
+    ...checks,
     isStrict,
     signal,
     progress: progress?.('verifying the backup'),

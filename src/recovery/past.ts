@@ -43,6 +43,8 @@ export interface PastRequest {
 export interface Past extends MemberRows, Disposable {
   /** The backup and its revision. Undefined if the WAL is complete, and needs none. */
   base: { path: string; revision: number } | undefined;
+  /** The files that this backup includes. */
+  includedFiles?: OpenedInput['includedFiles'] | undefined;
   /** The point of the request. */
   point: ResolvedUntil | undefined;
   /** A sentence on the sources. */
@@ -189,6 +191,7 @@ async function tryBase(backup: OpenedInput | undefined, search: Search): Promise
   const sources = [base?.path ?? [], entries && plan.replay ? 'the WAL' : []].flat();
   return {
     base,
+    includedFiles: backup?.includedFiles,
     point,
     origin: sources.join(' and '),
     plan: { revision, replay: plan.replay },

@@ -22,6 +22,8 @@ import {
 } from '../errors.ts';
 import { BoltFile } from '../format/bolt/file.ts';
 import { checkMetas } from '../format/bolt/meta.ts';
+import type { Keyring } from '../format/kube/encryption.ts';
+import type { IncludedFiles } from '../input/included-files.ts';
 import { openConsistentCopy } from '../input/consistent-copy.ts';
 import type { Context } from '../context.ts';
 import { inputDisplayName, type InputOptions, type OpenedInput, openInput } from '../input/input.ts';
@@ -73,6 +75,11 @@ export interface StateOptions extends Pick<InputOptions, 'takesNewest'> {
   history?: { since: Until | undefined } | undefined;
   /** Path of a Kubernetes EncryptionConfiguration. Values that it has a key for are decrypted. */
   encryptionConfig?: string | undefined;
+  /**
+   * Receives the keys that the input includes, and decrypts with them, unless `encryptionConfig` is set. States that are
+   * compared share it, so that both are decrypted alike.
+   */
+  includedKeys?: Keyring | undefined;
   /** Whether to leave out the check of the SHA-256. Only a caller that also runs `verify` on the input sets it. */
   isVerified?: boolean | undefined;
   /** The part that the caller reads. For a member, only that is compared with the WAL, and scans may leave out the rest. */
@@ -109,6 +116,8 @@ export class State {
   readonly compactRevision: number;
   /** The backup on which the state was rebuilt, if the input has compacted it. */
   readonly base: Past['base'];
+  /** The option of this name, for a state that is compared with this one. */
+  readonly includedKeys: Keyring | undefined;
   /** Number of WAL entries applied on top of the database. */
   readonly appliedFromLog: number;
   /**
@@ -144,6 +153,7 @@ export class State {
     this.newestRevision = fields.newestRevision;
     this.compactRevision = fields.compactRevision;
     this.base = fields.base;
+    this.includedKeys = fields.includedKeys;
     this.appliedFromLog = fields.appliedFromLog;
     this.report = fields.report;
     this.firstDamage = fields.firstDamage;
@@ -237,6 +247,7 @@ export async function readOpenedState<T>(
       settle,
       checkDigest,
       isFolder,
+      includedFiles: input.includedFiles,
     };
     const own = isBypassed ? undefined : readNewest(member ?? opened.database, path, findings);
     const open = (newest: Newest, past?: Past): Promise<State> =>
@@ -398,21 +409,39 @@ type Opening = Pick<State, 'path' | 'input' | 'databaseName' | 'isLive' | 'settl
   past: Past | undefined;
   /** Whether the input was chosen from a folder of backups. */
   isFolder: boolean | undefined;
+  includedFiles: IncludedFiles;
 };
 
+async function withDecryption(
+  rows: BackendView,
+  {
+    encryptionConfig,
+    includedKeys,
+    included,
+    path,
+  }: Pick<StateOptions, 'encryptionConfig' | 'includedKeys'> & { included: IncludedFiles[]; path: string },
+  { add }: Damage,
+): Promise<BackendView> {
+  if (encryptionConfig === undefined && !includedKeys) return rows;
+  const { findIncludedKeys, readKeyring } = await import('../check/keyring-file.ts');
+  const { decryptedView } = await import('../replay/decrypted-view.ts');
+  if (encryptionConfig !== undefined)
+    return decryptedView(rows, { keyring: readKeyring(encryptionConfig), label: encryptionConfig }, add);
+  for (const files of included) findIncludedKeys(files, includedKeys);
+  return decryptedView(rows, { keyring: includedKeys!, label: path }, add);
+}
+
 async function openState(
-  { input, isLive, settle, checkDigest, newest, past, isFolder, ...names }: Opening,
-  { revision: asked = 0, revisionFlag = '--rev', until, backups, encryptionConfig, walDir }: StateOptions,
+  { input, isLive, settle, checkDigest, newest, past, isFolder, includedFiles, ...names }: Opening,
+  { revision: asked = 0, revisionFlag = '--rev', until, backups, walDir, ...decryption }: StateOptions,
   damage: Damage,
   context: Context,
 ): Promise<State> {
   const { rows: stored, revision: current, compactRevision, database, wal } = newest;
   const basePath = past?.base?.path;
   const path = (isFolder ? basePath : undefined) ?? names.path;
-  const rows =
-    encryptionConfig === undefined
-      ? stored
-      : (await import('../replay/decrypted-view.ts')).decryptedView(stored, encryptionConfig, damage.add);
+  const included = [includedFiles, past?.includedFiles ?? new Map()];
+  const rows = await withDecryption(stored, { ...decryption, included, path }, damage);
   const origin =
     stored.get('meta', Buffer.from(ORIGIN_KEY)) &&
     originOf(
@@ -468,6 +497,7 @@ async function openState(
     newestRevision: current,
     compactRevision,
     base: past?.base,
+    includedKeys: decryption.includedKeys,
     appliedFromLog: newest.appliedCount,
     report: damage.add,
     firstDamage: () => damage.first,

@@ -196,3 +196,14 @@ test('passes --max-age if the last writes have rewritten old objects', async (t)
   ]);
   assert.equal((await verify(path, { maxAge: 86_400_000 })).verdict, 'good');
 });
+
+test('names the live token of k3s or RKE2', async (t) => {
+  const path = writeValues(join(scratch(t), 'backup.db'), [
+    ['/bootstrap/aaaaaaaaaaaa', 'before the rotation'],
+    ['/bootstrap/0123456789ab', 'data'],
+    ['/bootstrap/not-any-hash', 'data'],
+    ['/bootstrap/aaaaaaaaaaaa', null],
+  ]);
+  assert.deepEqual((await verify(path)).inputs[0]!.kubernetes?.tokenHashes, ['0123456789ab']);
+  assert.match((await runCommand(['verify', path])).stdout, /needs the server token .*\(hash 0123456789ab\)/);
+});

@@ -1,7 +1,7 @@
 // Backups fetched from real servers must match etcdctl's, pass verify, and be accepted by etcdutl.
 // @needs etcd
 import assert from 'node:assert/strict';
-import { readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { verify } from '../../src/check/verify.ts';
@@ -40,6 +40,27 @@ for (const version of ['3.5', '3.6', '3.7'] as const) {
     assert.equal((await verify(ours)).verdict, 'GOOD');
     await succeeded(etcdutl(version, ['snapshot', 'status', ours]));
     assert.deepEqual(readdirSync(folder).sort(), ['data', 'ours.db', 'theirs.db']);
+  });
+
+  test(`saves no compacted value of etcd ${version}`, { skip: skipReason(version) }, async (t) => {
+    const folder = scratch(t);
+    const [ours, theirs] = [join(folder, 'ours.db'), join(folder, 'theirs.db')];
+    const hash = await serve(version, { dataDir: join(folder, 'data') }, async (server) => {
+      await ask(server, ['put', 'secret', 'PLAINTEXT'.repeat(10_000)]);
+      await ask(server, ['put', 'secret', 'ciphertext']);
+      await ask(server, ['compact', '3', '--physical']);
+      await ask(server, ['put', 'other', 'value']);
+      await fetchSnapshot({ endpoint: server.endpoint, output: ours }, plainContext());
+      await ask(server, ['snapshot', 'save', theirs]);
+      return (await hashKv(server)).hash;
+    });
+    assert.deepEqual(
+      [ours, theirs].map((path) => readFileSync(path).includes('PLAINTEXT')),
+      [false, true],
+    );
+    const dataDir = join(folder, 'restored');
+    await succeeded(etcdutl(version, ['snapshot', 'restore', ours, '--data-dir', dataDir]));
+    await serve(version, { dataDir }, async (server) => assert.equal((await hashKv(server)).hash, hash));
   });
 
   test(

@@ -56,17 +56,17 @@ async function assertRefused(
   assert.deepEqual(readdirSync(folder), []);
 }
 
-test('saves the stream byte for byte as a valid backup', async (t) => {
+test('can save the stream byte for byte as a valid backup', async (t) => {
   const { folder, options } = await given(t, (stream) => send(stream, DATABASE, DIGEST));
   const labels: string[] = [];
   const progress = (label: string) => {
     labels.push(label);
     return () => {};
   };
-  const report = await fetchSnapshot(options, plainContext({ progress }));
+  const report = await fetchSnapshot({ ...options, keepsBytes: true }, plainContext({ progress }));
   assert.deepEqual(readFileSync(options.output), BACKUP);
   assert.deepEqual(readdirSync(folder), ['backup.db']);
-  assert.deepEqual(labels, ['fetching', 'verifying the backup']);
+  assert.deepEqual(labels, ['fetching', 'verifying the backup', 'syncing']);
   assert.equal(statSync(options.output).mode & 0o777, 0o600);
   const { verdict, facts } = await verify(options.output);
   assert.equal(verdict, 'GOOD');
@@ -186,6 +186,7 @@ test('verifies the TLS certificate of the server unless that is disabled', async
     output: join(folder, 'other.db'),
     endpoint: `127.0.0.1:${port}`,
     skipsVerify: true,
+    keepsBytes: true,
   };
   await fetchSnapshot(bare, plainContext());
   assert.deepEqual(readFileSync(bare.output), BACKUP);

@@ -8,6 +8,8 @@ import { encodeIndex } from '../../src/store/schema/rows.ts';
 import { buildDatabase, metaRows, put, sealed } from '../store/database-builder.ts';
 import { sendBackup, startSnapshotServer } from './snapshot-server.ts';
 
+const PAGE_SIZE = 4096;
+
 export interface BackupSource {
   endpoint: string;
   clusterId: bigint;
@@ -16,6 +18,10 @@ export interface BackupSource {
   revision: number;
   /** Whether its last record contradicts itself. */
   isDamaged: boolean;
+  /** Records that follow those up to `revision`. */
+  records?: ReadonlyArray<ReturnType<typeof put>>;
+  /** Text that fills a page after the last one in use. */
+  stale?: string;
   /** Whether the alarm CORRUPT names it. */
   isCorrupt: boolean;
   /** The other members in its member list. */
@@ -24,6 +30,13 @@ export interface BackupSource {
   beforeHashing: () => void;
   /** Runs after the state for a backup is fixed, and before it is sent. */
   beforeSending: () => Promise<unknown>;
+}
+
+/** Appends a page of an unfinished commit. */
+function withStalePage(database: Uint8Array, text: string): Uint8Array {
+  const page = Buffer.alloc(PAGE_SIZE, text);
+  page.writeBigUInt64LE(BigInt(database.length / PAGE_SIZE));
+  return Buffer.concat([database, page]);
 }
 
 export async function startBackupSource(
@@ -52,12 +65,11 @@ export async function startBackupSource(
       const { revision, isDamaged } = source;
       const records = [put(2, 'a'), put(3, 'b', { modRevision: isDamaged ? 4 : 3 })];
       for (let main = 4; main <= revision; main++) records.push(put(main, `k${main}`));
-      const backup = sealed(
-        buildDatabase({
-          records,
-          buckets: { meta: metaRows({ consistent_index: encodeIndex(revision + 20) }) },
-        }),
-      );
+      const database = buildDatabase({
+        records: [...records, ...(source.records ?? [])],
+        buckets: { meta: metaRows({ consistent_index: encodeIndex(revision + 20) }) },
+      });
+      const backup = sealed(source.stale ? withStalePage(database, source.stale) : database);
       await source.beforeSending();
       await sendBackup(stream, { database: backup.subarray(0, -32), digest: backup.subarray(-32) });
     },

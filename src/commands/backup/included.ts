@@ -1,4 +1,4 @@
-/** The files that `backup` stores with the database, and those that a kubeadm host should add. */
+/** The files that `backup` stores with the database, and those that a host of kubeadm, k3s or RKE2 should add. */
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { join, relative, resolve } from 'node:path';
 import { getSystemErrorMap } from 'node:util';
@@ -8,6 +8,7 @@ import type { KubeNeeds } from '../../check/kube-needs.ts';
 import { ToolError, UsageError } from '../../errors.ts';
 import { EntryNames, INCLUDED_DIRECTORY, problemOfName } from '../../format/archive/entry-name.ts';
 import { findEncryptionFile, hasOtherCa, PKI_DIRECTORY, PKI_FILES } from '../../host/api-server-files.ts';
+import { rancherServerDirectory } from '../../host/readers/rancher.ts';
 import type { Root } from '../../host/root.ts';
 import { INCLUDED_BYTES_MAX, type IncludedFiles } from '../../input/included-files.ts';
 
@@ -100,10 +101,17 @@ function isIncluded(path: string, files: IncludedFiles, root: Root): boolean {
   return [...files.keys()].some((name) => `${name}/`.startsWith(start));
 }
 
-/** Returns the paths on this kubeadm host without which the backup of its cluster cannot be used on another host. */
+function findTokenFiles(root: Root): string[] {
+  const paths = (['k3s', 'rke2'] as const).map((kind) => `${rancherServerDirectory(root, kind)}/token`);
+  return paths.map((path) => root.resolve(path)).filter((path) => isFile(path));
+}
+
+/** Returns the paths on this host without which the backup of its cluster cannot be used on another host. */
 export function listMissingPaths(root: Root, needs: KubeNeeds | undefined, files: IncludedFiles): string[] {
   const caKey = root.resolve(`${PKI_DIRECTORY}/ca.key`);
   try {
+    if (needs?.tokenHashes.length)
+      return findTokenFiles(root).filter((path) => !isIncluded(path, files, root));
     if (!needs || !isFile(caKey) || hasOtherCa(root, needs)) return [];
     const pki = root.resolve(PKI_DIRECTORY);
     const lacksPki = PKI_FILES.map((name) => join(pki, name)).some(

@@ -2,7 +2,7 @@
 import { escapeControls } from '../../base/text/go-text.ts';
 import { humanizeBytes, plural } from '../../base/text/humanize.ts';
 import { option, sh } from '../../base/text/shell.ts';
-import { describeKeys } from '../../check/kube-needs.ts';
+import { describeNeeds } from '../../check/kube-needs.ts';
 import type { Gauge } from '../../ui/print/metrics.ts';
 import { labeledLine, stepLines } from '../../ui/print/text.ts';
 import type { BackupResult } from './backup.ts';
@@ -10,13 +10,13 @@ import type { BackupResult } from './backup.ts';
 export function backupText(result: BackupResult): string {
   const { output, endpoint, revision, keyCount, sizeBytes, prunedPaths, keptCount } = result;
   const content = `revision ${revision}, ${plural(keyCount, 'key')}, ${humanizeBytes(sizeBytes)}`;
-  const keys = result.kubernetes?.encryptionKeys ?? [];
+  const needs = describeNeeds(result.kubernetes);
   return [
     `stored ${escapeControls(output)}\n`,
     labeledLine('backup', `${content}, verified and read back`),
     labeledLine('from', `${endpoint}, cluster ${result.clusterId}`),
     result.includedCount > 0 ? labeledLine('included', plural(result.includedCount, 'file')) : '',
-    keys.length > 0 ? labeledLine('needs', describeKeys(keys)) : '',
+    needs ? labeledLine('needs', needs) : '',
     ...prunedPaths.map((path) => labeledLine('removed', path)),
     result.hasOldVersions
       ? labeledLine('versions', 'old versions stay until a lifecycle rule of the bucket expires them')

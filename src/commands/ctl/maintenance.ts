@@ -49,7 +49,8 @@ async function saveBackup(call: CtlCall, output: string): Promise<void> {
       ? []
       : [AbortSignal.timeout(Math.min(Math.max(0, Math.ceil(timeoutMs)), TIMER_MS_MAX))];
   const signal = AbortSignal.any([context.signal!, ...deadline]);
-  const options = { ...connection, endpoint: endpoints[0]!, output, canReplace: true };
+  const keepsBytes = call.program === 'etcdctl';
+  const options = { ...connection, endpoint: endpoints[0]!, output, canReplace: true, keepsBytes };
   const { serverVersion } = await fetchSnapshot(options, { ...context, signal }).catch((error: unknown) => {
     if (!(error instanceof ToolError)) throw error;
     if (error.code === 'interrupted' && deadline[0]?.aborted)

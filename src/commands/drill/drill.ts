@@ -9,14 +9,13 @@ import { basename, join, resolve } from 'node:path';
 import { onDispose } from '../../base/closing.ts';
 import { plural } from '../../base/text/humanize.ts';
 import { ownCommand } from '../../base/work/program.ts';
-import { readKeyring } from '../../check/keyring-file.ts';
+import { findIncludedKeys, type LabeledKeyring, readKeyring } from '../../check/keyring-file.ts';
 import { describeUnusableKeys, type KubeNeeds, OLD_KEYS_HINT } from '../../check/kube-needs.ts';
 import { countsAsDamage } from '../../check/outcome.ts';
 import { describeIncomplete, listSilentSeries } from '../../check/series-warnings.ts';
 import { verify } from '../../check/verify.ts';
 import { withClient } from '../../client/with-client.ts';
 import { CorruptError, ToolError, UsageError } from '../../errors.ts';
-import type { Keyring } from '../../format/kube/encryption.ts';
 import { alarmName } from '../../format/proto/rpcpb.ts';
 import {
   type ListedBackup,
@@ -28,6 +27,7 @@ import {
 } from '../../input/backup-list.ts';
 import type { Context } from '../../context.ts';
 import { isNamedAsText } from '../../input/layouts.ts';
+import type { IncludedFiles } from '../../input/included-files.ts';
 import { ScratchDirectory } from '../../input/scratch-directory.ts';
 import { memberDatabasePath } from '../../datadir/paths.ts';
 import { judgeAge } from './age.ts';
@@ -67,7 +67,7 @@ export interface DrillOptions
   output?: string | undefined;
   /** Milliseconds to wait for the server to answer, or 0 for no limit. Defaults to ten minutes. */
   startTimeout?: number | undefined;
-  /** The API server's EncryptionConfiguration file. The drill fails unless it decrypts every live object. */
+  /** The API server's EncryptionConfiguration file. The drill fails unless it decrypts every live object. Defaults to an included one. */
   encryptionConfig?: string | undefined;
   /** Maximum age of the backup, in milliseconds. */
   maxAge?: number | undefined;
@@ -129,7 +129,7 @@ export async function drill(operand: string, options: DrillOptions, context: Con
   // An invalid point fails before any work.
   const until = readUntil(options);
   const { encryptionConfig } = options;
-  const keys =
+  let keys =
     encryptionConfig === undefined
       ? undefined
       : { keyring: readKeyring(encryptionConfig), label: encryptionConfig };
@@ -149,7 +149,8 @@ export async function drill(operand: string, options: DrillOptions, context: Con
   const dataDir = output ?? join(scratch!.path, MEMBER_NAME);
 
   const member = { name: MEMBER_NAME, dataDir, initialCluster: INITIAL_CLUSTER };
-  const restoring = { ...options, ...member, bumpRevision: 0, fromCommand: { isTrial: true } };
+  const onIncluded = (files: IncludedFiles): void => void (keys ??= findIncludedKeys(files));
+  const restoring = { ...options, ...member, bumpRevision: 0, fromCommand: { isTrial: true, onIncluded } };
   using digest = new BackupDigest(path);
   const tapped: Context = { ...context, tapStream: (chunks) => digest.tap(chunks) };
   const [restored, restoreMs] = await timed(() => restoreCommand.callWithin(path, restoring, tapped));
@@ -239,7 +240,7 @@ function buildServerCommand(
 /** Throws `kube.encrypted` unless an API server with these keys could read every live object. */
 async function decryptObjects(
   database: string,
-  { keyring, label }: { keyring: Keyring; label: string },
+  { keyring, label }: LabeledKeyring,
   { signal }: Context,
 ): Promise<KubeNeeds | null> {
   const report = await verify(database, { layers: ['history'], keyring, signal });

@@ -2,7 +2,7 @@
 import { escapeControls } from '../../base/text/go-text.ts';
 import { plural } from '../../base/text/humanize.ts';
 import { timeText } from '../../base/text/time.ts';
-import { describeKeys } from '../../check/kube-needs.ts';
+import { describeNeeds } from '../../check/kube-needs.ts';
 import { flagText } from '../../ui/flags.ts';
 import { type Gauge, toSeconds } from '../../ui/print/metrics.ts';
 import { labeledLine } from '../../ui/print/text.ts';
@@ -15,7 +15,7 @@ const seconds = (tookMs: number): string => `${(tookMs / 1000).toFixed(1)}s`;
 export function drillText(result: DrillResult): JudgedText {
   const { path, server, revision, keyCount, keysSha256, notes, output, restoreMs, startMs } = result;
   const limits = listDrillLimits(result);
-  const keys = result.kubernetes?.encryptionKeys ?? [];
+  const needs = describeNeeds(result.kubernetes);
   const times = `restore ${seconds(restoreMs)}, start ${seconds(startMs)}`;
   const isTooOld = result.verdict === 'too-old';
   const verdict = isTooOld ? `TOO OLD for ${flagText('max-age')}; it comes up` : 'COMES UP';
@@ -29,7 +29,7 @@ export function drillText(result: DrillResult): JudgedText {
       'read',
       `${plural(keyCount, 'key')} at revision ${revision}; hash ${keysSha256.slice(0, 16)} matches`,
     ),
-    keys.length > 0 ? labeledLine('needs', describeKeys(keys)) : '',
+    needs ? labeledLine('needs', needs) : '',
     ...notes.map((note) => labeledLine('origin', note)),
     labeledLine('recovery', `${seconds(result.recoveryMs)} (${times})`),
     output === null ? '' : labeledLine('kept', `${output}, with authentication off`),

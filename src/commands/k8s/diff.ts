@@ -17,6 +17,7 @@ import { assertAbsentOrEmpty } from '../../output/path.ts';
 import type { KeyEntry } from '../../store/mvcc/key-directory.ts';
 import { flagText } from '../../ui/flags.ts';
 import type { Warned } from '../../ui/options.ts';
+import { Keyring } from '../../format/kube/encryption.ts';
 import { type RevisionOptions, toStateOptions } from '../../ui/state-options.ts';
 import { assertPointFor } from '../../ui/until.ts';
 import { type Catalog, readCatalog } from './catalog.ts';
@@ -85,7 +86,7 @@ export async function k8sDiff(
   const output = chooseOutput(options, selection);
   using staged = output === undefined ? undefined : stageDirectory(context.disk, output);
   const writer = staged && new RevertWriter(staged, output!);
-  const state = toStateOptions(options, context);
+  const state = { ...toStateOptions(options, context), includedKeys: new Keyring() };
   const sides = { before: { ...state, name: before }, after: { ...state, name: after, until: undefined } };
   const view = new ObjectView(selection, options, writer);
   await diffStates(

@@ -1,5 +1,6 @@
 /** Opens the input of a `k8s` command. */
 import type { Context } from '../../context.ts';
+import { Keyring } from '../../format/kube/encryption.ts';
 import { type KubeObjects, readKubeObjects } from '../../inspect/kube/objects.ts';
 import {
   type DecryptionOptions,
@@ -19,15 +20,15 @@ export interface KubeOptions extends KeyReadOptions, DecryptionOptions {
 /** Opens the state that the options select, and passes its objects to `read`. Throws like `readKubeObjects`. */
 export async function readObjects<T>(
   path: string,
-  options: KubeOptions & RevisionOptions & Pick<StateOptions, 'history'>,
+  options: KubeOptions & RevisionOptions & Pick<StateOptions, 'history' | 'includedKeys'>,
   context: Context,
   read: (objects: KubeObjects) => Promise<T>,
 ): Promise<T> {
-  const { registryPrefix, history } = options;
+  const { registryPrefix, history, includedKeys = new Keyring() } = options;
   if (!history) assertPointFor(options);
   return await readKubeObjects(
     path,
-    { ...toStateOptions(options, context), registryPrefix, history },
+    { ...toStateOptions(options, context), registryPrefix, history, includedKeys },
     context,
     read,
   );

@@ -53,7 +53,8 @@ export async function compareWithNewer(
   }: MissingOptions & { missingFrom: string },
   context: Context,
 ): Promise<Comparison> {
-  const options = { registryPrefix, encryptionConfig, walDir, onFinding };
+  const { includedKeys } = older.state;
+  const options = { registryPrefix, encryptionConfig, includedKeys, walDir, onFinding };
   return await readObjects(missingFrom, options, context, async (newer) => {
     const { path, revision } = newer.state;
     if (revision < older.state.revision)

@@ -37,11 +37,10 @@ import { OutputFile } from '../../output/file.ts';
 import { writeBackup } from '../../output/write-backup.ts';
 import { step, type Step } from '../../base/text/step.ts';
 import { removeTree } from '../../base/fs/remove-tree.ts';
+import { BOOTSTRAP_PREFIX, TOKEN_HASH_DIGITS } from '../../format/kube/registry.ts';
 import type { RestoreRequest } from './request.ts';
 import type { RestoreResult } from './result.ts';
 
-const BOOTSTRAP_PREFIX = '/bootstrap/';
-const HASH_DIGITS = 12;
 /** The settings that decide the directory, the name and the peer URL of the member. */
 const IDENTITY_SETTINGS = ['config', 'data-dir', 'node-name', 'node-ip', 'flannel-iface'] as const;
 
@@ -179,7 +178,7 @@ function planToken(
     );
   const fits = (token = ''): boolean => {
     const password = token.trim().replace(/^K10[\da-f]*::[^:]*:/, '');
-    return hashes.includes(createHash('sha256').update(password).digest('hex').slice(0, HASH_DIGITS));
+    return hashes.includes(createHash('sha256').update(password).digest('hex').slice(0, TOKEN_HASH_DIGITS));
   };
   const variable = `${kind.toUpperCase()}_TOKEN`;
   const file = `${rancherServerDirectory(root, kind)}/token`;

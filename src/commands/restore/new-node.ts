@@ -1,5 +1,4 @@
 /** Prepares a bare host as the only node of a restored kubeadm cluster: its name, address, files and configuration. */
-import { statSync } from 'node:fs';
 import { isIP, isIPv6 } from 'node:net';
 import { hostname } from 'node:os';
 import { join, posix, relative } from 'node:path';
@@ -16,7 +15,8 @@ import { KUBELET_KUBECONFIG, type NewNode, planNewNode } from '../../host/new-no
 import type { Root } from '../../host/root.ts';
 import { OutputFile } from '../../output/file.ts';
 import type { Step } from '../../base/text/step.ts';
-import { readTextFile, SMALL_FILE_BYTES_MAX } from '../../base/fs/small-file.ts';
+import { readSmallFile } from '../../base/fs/small-file.ts';
+import { decodeEncryptionConfiguration } from '../../check/keyring-file.ts';
 import { type KubeadmCluster, listPathFlags, readKubeadmCluster } from './kubeadm-cluster.ts';
 import type { RestoreRequest } from './request.ts';
 import type { RestoreResult } from './result.ts';
@@ -25,7 +25,6 @@ const API_PORT = 6443;
 const PEER_PORT = 2380;
 const DATA_DIRECTORY = '/var/lib/etcd';
 const API_VERSION = 'kubeadm.k8s.io/v1beta4';
-const ENCRYPTION_KIND = /\bkind"?: *["']?EncryptionConfiguration\b/;
 
 interface Identity {
   name: string;
@@ -48,7 +47,7 @@ export async function prepareNewNode(
   if (!isBareHost(root)) return undefined;
   const restoredDir = result.members[0]!.dataDir!;
   const keysPath = result.includedPaths.find(
-    (path) => statSync(path).size <= SMALL_FILE_BYTES_MAX && ENCRYPTION_KIND.test(readTextFile(path)),
+    (path) => decodeEncryptionConfiguration(readSmallFile(path)) !== undefined,
   );
   const cluster = await readKubeadmCluster(restoredDir, keysPath, context);
   if (!cluster) return undefined;

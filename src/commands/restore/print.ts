@@ -2,7 +2,7 @@
 import { join } from 'node:path';
 import { escapeControls } from '../../base/text/go-text.ts';
 import { humanizeBytes, plural } from '../../base/text/humanize.ts';
-import { describeKeys } from '../../check/kube-needs.ts';
+import { describeNeeds } from '../../check/kube-needs.ts';
 import { INCLUDED_DIRECTORY } from '../../format/archive/entry-name.ts';
 import { type ReportEntry, toRow } from '../../ui/report-entry.ts';
 import type { RestoreResult } from './result.ts';
@@ -41,8 +41,8 @@ export function restoreText(result: RestoreResult, { isVerbose }: { isVerbose: b
       'history',
       `${plural(result.omittedCount, 'compacted record')} left out, so the database has ${humanizeBytes(result.sizeBytes)}`,
     );
-  const keys = result.kubernetes?.encryptionKeys ?? [];
-  if (keys.length > 0) text += line('needs', describeKeys(keys));
+  const needs = describeNeeds(result.kubernetes);
+  if (needs) text += line('needs', needs);
   if (result.includedPaths.length > 0) text += line('included', describeIncluded(result.includedPaths));
   if (isVerbose) text += line('trimmed', describeTrimmed(result));
   for (const { path, neededBytes, freeBytes } of result.space) {

@@ -83,6 +83,8 @@ export interface RestoreCommandLine {
 export interface RestoreCaller extends Partial<RestoreCommandLine> {
   /** Whether the result is only tried out. The host is then ignored, and authentication is off. Users and roles are kept. */
   isTrial?: boolean;
+  /** Receives the files that the input includes. */
+  onIncluded?: (files: IncludedOutput['files']) => void;
 }
 
 type TargetOption = 'allMembers' | 'name' | 'dataDir' | 'walDir' | 'initialAdvertisePeerUrls';

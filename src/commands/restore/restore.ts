@@ -101,6 +101,7 @@ export async function restoreSnapshot(
   using input = await open(path, { walDir: options.sourceWalDir }, sharing);
   const { includedFolder: folder } = options;
   const files = input.includedFiles;
+  options.onIncluded?.(files);
   const included = folder === undefined ? undefined : { folder, files };
   if (included) assertIncludedFree(included);
   const report = await restoreInput(input, { ...options, included, operand: path });

@@ -30,6 +30,7 @@ export const saveCommand = defineOperation({
   detail: [
     'With --output, the argument is the data directory of a stopped member. Without it, the argument names the backup, as with etcdctl. Without --endpoints and a directory, the etcd of this host is saved.',
     'The backup appears only after it has been verified; for stdout, it is staged in TMPDIR until then. If the server sends nothing for 5 minutes, or for --timeout, the command fails.',
+    'The free pages in the backup of a server are zeroed, because they hold deleted values. --compat keeps the bytes of the server.',
     'The database of a stopped member lags behind its WAL, so a plain copy of member/snap/db loses the last acknowledged writes. This command checks every WAL record and applies it as a server would.',
     'If the cluster has other voting members, the last writes may not be known to be committed; the command then needs --keep-tail or --accept-loss. The data directory is not changed.',
   ],
@@ -51,7 +52,7 @@ export const saveCommand = defineOperation({
     const { flags } = call;
     if (flags.verbose && flags['data-dir'] === undefined)
       throw new UsageError('usage.arguments', `${flagText('verbose')} requires ${flagText('data-dir')}`);
-    const result = await perform();
+    const result = await perform({ fromCommand: { isCompatible: call.style.compat !== undefined } });
     const { log } = await call.context();
     if (flags['write-out'] !== 'simple')
       for (const warning of result.warnings) log.warn({ path: result.path }, warning);

@@ -10,7 +10,10 @@ import type { SaveOptions, SaveResult } from './types.ts';
 /** Flags that apply only to a stopped member. */
 const OFFLINE_FLAGS = ['wal-dir', 'target-version', 'ignore-cluster-id', 'keep-tail', 'accept-loss'];
 
-export async function save(options: SaveOptions, context: Context): Promise<SaveResult> {
+export async function save(
+  { fromCommand, ...options }: SaveOptions & { fromCommand?: { isCompatible: boolean } },
+  context: Context,
+): Promise<SaveResult> {
   const { dataDir, output, endpoints = [] } = options;
   if (dataDir !== undefined && endpoints.every((url) => url === '')) {
     const { saveSnapshot } = await import('./stopped-member.ts');
@@ -29,7 +32,7 @@ export async function save(options: SaveOptions, context: Context): Promise<Save
     throw new UsageError('usage.arguments', `${flagText(offline)} requires ${flagText('data-dir')}`);
   const { fetchSnapshot } = await import('../../output/fetch.ts');
   const { warnWithoutLeader } = await import('../../client/member-choice.ts');
-  const fetched = await fetchSnapshot({ ...server, output }, context);
+  const fetched = await fetchSnapshot({ ...server, output, keepsBytes: fromCommand?.isCompatible }, context);
   await warnWithoutLeader(server, context);
   return {
     path: null,

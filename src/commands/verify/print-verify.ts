@@ -1,7 +1,7 @@
 /** Formats one input of `verify`: the verdict, the input, the damage and the next step. */
 import { humanizeBytes, plural, withCommas } from '../../base/text/humanize.ts';
 import { timeText } from '../../base/text/time.ts';
-import { describeKeys, describeNodeVersions } from '../../check/kube-needs.ts';
+import { describeNeeds, describeNodeVersions } from '../../check/kube-needs.ts';
 import { countsAsDamage } from '../../check/outcome.ts';
 import { hasLayer } from '../../check/report.ts';
 import { describeCode, type ErrorCode } from '../../errors.ts';
@@ -99,10 +99,11 @@ function summaryLine(input: VerifiedInput): string {
 /** The damage names the keys that are unusable. */
 function kubernetesLine({ kubernetes, damageCount }: VerifiedInput): string {
   if (!kubernetes || damageCount > 0) return '';
-  const { lastWriteAt, encryptionKeys } = kubernetes;
+  const { lastWriteAt } = kubernetes;
+  const needs = describeNeeds(kubernetes);
   const parts = [
     ...(lastWriteAt === null ? [] : [`last write ~${timeText(lastWriteAt)}`]),
-    ...(encryptionKeys.length === 0 ? [] : [`needs ${describeKeys(encryptionKeys)}`]),
+    ...(needs ? [`needs ${needs}`] : []),
   ];
   return parts.length === 0 ? '' : labeledLine('k8s', parts.join('; '));
 }

@@ -67,20 +67,36 @@ export type KeyStatus = 'decrypted' | 'missing' | 'wrong' | 'unchecked';
 
 const ANY_RESOURCE = '*.*';
 
-/** The keys of an EncryptionConfiguration. The secrets are held in closures, so that no report can include them. */
+/** The results of a check, from the best to the worst. */
+const RANKING: ReadonlyArray<KeyStatus | undefined> = [
+  undefined,
+  'decrypted',
+  'unchecked',
+  'wrong',
+  'missing',
+];
+
+/** The keys of EncryptionConfigurations. The secrets are held in closures, so that no report can include them. */
 export class Keyring {
-  readonly #rules: Rule[];
-  readonly #keys: NamedKey[];
+  /** The rules of each configuration that has any. */
+  readonly #configurations: Rule[][] = [];
+  #keys: NamedKey[] = [];
   readonly #otherPrefixes: string[] = [];
 
-  constructor(configuration: JsonValue) {
-    this.#rules = itemsAt(configuration, 'resources').map(decodeRule);
-    this.#keys = this.#rules.flatMap(({ keys }) => keys);
+  constructor(configuration: JsonValue = {}) {
+    this.add(configuration);
+  }
+
+  /** Adds an alternative, such as the file from before a rotation. An object needs only one configuration that reads it. */
+  add(configuration: JsonValue): void {
+    const rules = itemsAt(configuration, 'resources').map(decodeRule);
+    if (rules.length > 0) this.#configurations.push(rules);
+    this.#keys = this.#keys.concat(rules.flatMap(({ keys }) => keys));
   }
 
   /** Whether it lists no resources. */
   get isEmpty(): boolean {
-    return this.#rules.length === 0;
+    return this.#configurations.length === 0;
   }
 
   /**
@@ -97,7 +113,7 @@ export class Keyring {
 
   /** Returns whether a key of this name, or a KMS, is listed for any resource. */
   has(provider: string, name: string): boolean {
-    if (provider === 'kms') return hasKms(this.#rules, name);
+    if (provider === 'kms') return hasKms(this.#configurations.flat(), name);
     return selectNamed(this.#keys, encodePrefix(provider, name)).length > 0;
   }
 
@@ -109,10 +125,24 @@ export class Keyring {
 
   /** Reads a value as the API server does, with only the providers of its resource. Returns undefined if it needs none. */
   check(value: Uint8Array, storageKey: Uint8Array): KeyStatus | undefined {
-    const own = this.#findRules(this.#locate(latin1(storageKey), value));
+    const place = this.#locate(latin1(storageKey), value);
+    if (this.isEmpty) return isEncrypted(value) ? 'missing' : undefined;
+    const results = this.#configurations.map((rules) => this.#checkWith(rules, { place, value, storageKey }));
+    return RANKING.find((status) => results.includes(status));
+  }
+
+  #checkWith(
+    all: Rule[],
+    {
+      place,
+      value,
+      storageKey,
+    }: { place: RegistryKey | undefined; value: Uint8Array; storageKey: Uint8Array },
+  ): KeyStatus | undefined {
+    const own = this.#findRules(all, place);
     if (!isEncrypted(value))
       return own?.length && !own.some((rule) => rule.acceptsPlain) ? 'missing' : undefined;
-    const rules = own ?? this.#rules;
+    const rules = own ?? all;
     const { provider, keyName = '' } = decodeEncryptedPrefix(value) ?? {};
     if (provider === 'kms') return hasKms(rules, keyName) ? 'unchecked' : 'missing';
     const named = selectNamed(
@@ -138,10 +168,10 @@ export class Keyring {
   }
 
   /** Returns the rules with the most specific name for a resource, or undefined if that is unknown. */
-  #findRules(place: RegistryKey | undefined): Rule[] | undefined {
+  #findRules(all: Rule[], place: RegistryKey | undefined): Rule[] | undefined {
     if (place?.group === undefined) return undefined;
     const byName = [qualifiedName(place), `*.${place.group}`, ANY_RESOURCE].map((name) =>
-      this.#rules.filter(({ resources }) => resources.includes(name)),
+      all.filter(({ resources }) => resources.includes(name)),
     );
     return byName.find((rules) => rules.length > 0) ?? [];
   }

@@ -6,6 +6,9 @@ import { FOLDERS, RESOURCES } from './resources.ts';
 
 /** The default of `--etcd-prefix`. */
 export const REGISTRY_PREFIX = '/registry';
+/** k3s and RKE2 encrypt their CAs and keys with their token, and name the key after the start of its SHA-256. */
+export const BOOTSTRAP_PREFIX = '/bootstrap/';
+export const TOKEN_HASH_DIGITS = 12;
 /** The default, and the prefixes of OpenShift's API servers. */
 const KNOWN_PREFIXES = [REGISTRY_PREFIX, '/kubernetes.io', '/openshift.io'];
 

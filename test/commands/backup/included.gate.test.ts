@@ -170,10 +170,22 @@ test('accepts that bundle with its own file, and rejects an unsafe name in a man
 
 test('names the paths of a kubeadm host that a backup of its cluster lacks', (t) => {
   const root = new Root(hostTree(t, { ...apiServerFiles('{}'), 'etc/kubernetes/pki/ca.key': 'key' }));
-  const needs = { lastWriteAt: null, caFingerprints: [], encryptionKeys: [], nodeVersions: [] };
+  const needs = {
+    lastWriteAt: null,
+    caFingerprints: [],
+    encryptionKeys: [],
+    nodeVersions: [],
+    tokenHashes: [],
+  };
   const paths = ['/etc/kubernetes/pki', ENCRYPTION_FILE].map((path) => root.resolve(path));
   assert.deepEqual(listMissingPaths(root, needs, new Map()), paths);
   const withPki = new Map([['included-files/etc/kubernetes/pki/ca.key', KEY]]);
   assert.deepEqual(listMissingPaths(root, needs, withPki), paths.slice(1));
   assert.deepEqual(listMissingPaths(root, undefined, new Map()), []);
+
+  const token = 'var/lib/rancher/k3s/server/token';
+  const k3s = new Root(hostTree(t, { [token]: 'token' }));
+  const withToken = { ...needs, tokenHashes: ['0123456789ab'] };
+  assert.deepEqual(listMissingPaths(k3s, withToken, new Map()), [k3s.resolve(`/${token}`)]);
+  assert.deepEqual(listMissingPaths(k3s, withToken, new Map([[`included-files/${token}`, KEY]])), []);
 });

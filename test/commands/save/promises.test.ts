@@ -17,6 +17,7 @@ import { snapshotStatus } from '../../../src/commands/status/status.ts';
 import { filesIn } from '../../check/directories.ts';
 import { hurry } from '../../check/writer.ts';
 import { appendTo, copyFixture, editRows, treeOf } from '../../support/member-copy.ts';
+import { readDatabaseRows } from '../../support/database-rows.ts';
 import { scratch } from '../../support/scratch.ts';
 import { SimulatedMember, walPath } from '../../support/simulated-member.ts';
 import { puts } from '../../support/workloads.ts';
@@ -253,10 +254,11 @@ async function serve(folder: Folder, change = (sent: Sent): Sent => sent): Promi
   return `save -o new.db --endpoints ${endpoint} --dial-timeout 10m --json`;
 }
 
-test('save stores the bytes that a server sends', async (t) => {
+test('save stores the rows that a server sends', async (t) => {
   const folder = new Folder(t);
   await folder.runKeeping(await serve(folder), { outputs: ['new.db'] });
-  assert.ok(folder.read('new.db').equals(folder.read('backup.db')));
+  assert.deepEqual(readDatabaseRows(folder.path('new.db')), readDatabaseRows(folder.path('backup.db')));
+  assert.equal((await verify(folder.path('new.db'))).verdict, 'GOOD');
 });
 
 const BAD_STREAMS: ReadonlyArray<[what: string, code: string, change: (sent: Sent) => Sent]> = [
