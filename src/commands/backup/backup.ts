@@ -12,7 +12,6 @@ import type { KubeNeeds } from '../../check/kube-needs.ts';
 import { leavesUnchecked } from '../../check/report.ts';
 import { CorruptError, type Finding, RefusedError, ToolError, UsageError } from '../../errors.ts';
 import { startEncryption } from '../../format/archive/age.ts';
-import { exceedsRatio } from '../../format/archive/archive.ts';
 import { formatId } from '../../format/ids.ts';
 import type { HostOptions } from '../../host/find.ts';
 import { Root } from '../../host/root.ts';
@@ -84,7 +83,7 @@ export interface BackupResult {
   includedCount: number;
   /** The files to include that are not stored, each with its reason. */
   leftOut: LeftOutPath[];
-  /** Paths on this kubeadm host that a new host would need, and that are not stored with it. */
+  /** Paths on this host that a new host would need, and that are not stored with it. */
   missingPaths: string[];
   /** Paths of the backups that were removed. */
   prunedPaths: string[];
@@ -94,7 +93,7 @@ export interface BackupResult {
   keptCount: number;
   /** Members that were passed over, alarms, and the backups that are kept for earlier falls. */
   warnings: string[];
-  /** Code of an error after the backup was stored: `backup.regressed`, `backup.split`, `backup.included` or one of pruning. */
+  /** Code of an error after the backup was stored: `backup.regressed`, `backup.split`, `backup.included`, `kube.encrypted` or one of pruning. */
   failure: string | null;
   /** Duration of the job. */
   tookMs: number;
@@ -106,7 +105,7 @@ export interface BackupResult {
  */
 export async function backup(
   folder: string,
-  options: BackupOptions,
+  options: BackupOptions & { fromCommand?: { isCompatible: boolean } },
   context: Context,
 ): Promise<BackupResult> {
   assertValid(folder, options);
@@ -139,13 +138,15 @@ export async function backup(
   const warnings: string[] = [];
   const choice = await chooseMembers(server, context);
   const form = { directory: scratch.path, warnings, encryptTo, included };
-  const fetched = await fetchFromAny(server, { ...choice, ...form }, context);
+  const keepsBytes = options.fromCommand?.isCompatible;
+  const fetched = await fetchFromAny(server, { ...choice, ...form, keepsBytes }, context);
   const { timeMs, revision, keyCount, damage } = fetched;
   const { endpoint, clusterId } = fetched.member;
   await using packing = fetched.packing;
   const createCheck = await packing.finish();
   const { packed } = packing;
   const failures = listShortfalls(choice.splits, leftOut, endpoint);
+  if (fetched.keyFailure) failures.push(fetched.keyFailure);
   const mark = chooseMark(damage, failures);
   const source = options.source ?? deriveSource(server, fetched.member);
   const encrypted = included.size > 0 ? '.tar.gz.age' : '.db.gz.age';
@@ -172,8 +173,6 @@ export async function backup(
       hint: step('', sh`etcdkit verify ${argument(path)}`),
     });
   }
-  if (exceedsRatio({ unpackedBytes: fetched.file.size, packedBytes: packed.size }))
-    warnings.push('the backup exceeds the limit on the compression ratio: unpack it with gunzip to use it');
   warnings.push(...warnOfNewSeries(added, others));
   if (series.at(-1) !== added)
     warnings.push(`${series.at(-1)!.name} has a later time than the new backup: check the clock`);

@@ -76,14 +76,15 @@ export const backup = backupCommand.call;
 
 async function run(
   call: CommandCall<typeof FLAGS>,
-  { perform, print }: CommandSteps<BackupOptions, BackupResult>,
+  { perform, print }: CommandSteps<BackupOptions & { fromCommand?: { isCompatible: boolean } }, BackupResult>,
 ): Promise<void> {
   const { output, quiet, 'write-out': format } = call.flags;
   let failure: ToolError | undefined;
   await runWithMetrics<BackupResult>(call, {
     inputs: [],
     async run() {
-      const result = await perform({ onFailure: (error) => (failure = error) });
+      const fromCommand = { isCompatible: call.style.compat !== undefined };
+      const result = await perform({ fromCommand, onFailure: (error) => (failure = error) });
       for (const warning of result.warnings) writeNotice(`Warning: ${warning}`);
       if (format !== 'prometheus') print(result);
       else if (output !== undefined && !quiet) writeReport(backupText(result));
