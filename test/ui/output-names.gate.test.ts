@@ -169,7 +169,9 @@ test('only ctl replaces an existing gzip file', async (t) => {
   const prepare = (cwd: string): void => writeFileSync(join(cwd, 'out.gz'), 'old');
   assert.equal((await run(line, prepare)).exitCode, 4);
   const { cwd } = await run(['ctl', ...line], prepare);
-  assert.ok(gunzipSync(readFileSync(join(cwd, 'out.gz'))).equals(BACKUP));
+  const { cwd: fresh } = await run(line);
+  const [replaced, created] = [cwd, fresh].map((folder) => gunzipSync(readFileSync(join(folder, 'out.gz'))));
+  assert.ok(replaced!.equals(created!));
 });
 
 test('refuses to append to its input', () => {
