@@ -11,15 +11,13 @@ export type { OptionalHostOptions } from './host/options.ts';
 export { backup } from './commands/backup/command.ts';
 export type { BackupOptions, BackupResult } from './commands/backup/backup.ts';
 export { backupLs } from './commands/backup/ls-command.ts';
-export type {
-  BackupLsOptions,
-  BackupLsResult,
-  ListedSeries,
-  ListedSeriesBackup,
-} from './commands/backup/list.ts';
+export type { BackupLsOptions, BackupLsResult } from './commands/backup/list.ts';
+export type { ListedFall, ListedSeries, ListedSeriesBackup } from './commands/backup/listed-series.ts';
+export { backupPrune } from './commands/backup/prune-command.ts';
+export type { BackupPruneOptions, BackupPrunePlan, BackupPruneResult } from './commands/backup/prune.ts';
 export type { LeftOutPath } from './commands/backup/included.ts';
-export type { KeepReason, RetentionRules } from './commands/backup/retention.ts';
-export type { BackupMark } from './input/backup-name.ts';
+export type { KeepReason, RetentionRules } from './backups/retention.ts';
+export type { BackupMark } from './backups/name.ts';
 export { bundleCreate } from './commands/bundle/command.ts';
 export type { BundleCreateOptions, BundleCreateResult } from './commands/bundle/create.ts';
 export { checkDisk } from './commands/check-disk/command.ts';

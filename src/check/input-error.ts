@@ -13,7 +13,7 @@ import { splitArchivePath } from '../input/archive.ts';
 import type { Context, InputRecord } from '../context.ts';
 import { findFileCause } from '../input/file-cause.ts';
 import { inputDisplayName } from '../input/input.ts';
-import { isNamedAsBackup } from '../input/layouts.ts';
+import { isNamedAsBackup } from '../backups/layouts.ts';
 import { toLocalPath } from '../input/sources.ts';
 import { recognise } from '../datadir/paths.ts';
 import { type Hint, hintSteps, step, type Step } from '../base/text/step.ts';

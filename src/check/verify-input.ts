@@ -10,7 +10,7 @@ import { MEMBER_DIRECTORY } from '../format/datadir.ts';
 import type { Context } from '../context.ts';
 import { assertBinaryCopy } from '../input/file-cause.ts';
 import { inputDisplayName, type InputOptions, type OpenedInput, openInput } from '../input/input.ts';
-import { isBackupOfZip, isNamedAsBackup } from '../input/layouts.ts';
+import { isBackupOfZip, isNamedAsBackup } from '../backups/layouts.ts';
 import { isSeparateWal } from '../datadir/paths.ts';
 import { assertNotV2Backup } from '../datadir/v2-backup.ts';
 import {

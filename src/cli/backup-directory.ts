@@ -18,7 +18,8 @@ export async function withNewestBackup(
   // A folder that cannot be listed keeps its first error.
   const newest = await chooseNewestBackup(directory, plainContext()).catch(() => undefined);
   if (newest === undefined) return error;
-  const { doubt, deltas } = newest;
+  const { doubts, deltas } = newest;
+  const doubt = doubts[0]?.text;
   const count = newest.count === 1 ? 'one backup' : `${newest.count} backups`;
   const words = flags
     .filter(({ name }) => !['json', 'password'].includes(name) && !definition?.flags[name]?.isOperand)

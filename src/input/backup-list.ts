@@ -11,8 +11,7 @@ import { containerOf } from '../format/archive/container.ts';
 import { MEMBER_DIRECTORY } from '../format/datadir.ts';
 import { isBackup } from '../datadir/locate.ts';
 import { recogniseWal } from '../datadir/paths.ts';
-import { FAILED_SUFFIX } from './backup-name.ts';
-import { doubtAboutNewest } from './backup-series.ts';
+import { listOlder } from '../backups/newest.ts';
 import type { Context } from '../context.ts';
 import { childPath, type FolderEntry } from './folder-entry.ts';
 import { describeFolder, describeSameFolder, type Folder, identifyFolder, listFolder } from './folder.ts';
@@ -21,15 +20,12 @@ import {
   backupOfCompanion,
   isDelta,
   isGardenerFolder,
-  isNamedAsBackup,
   isNamedAsTemporary,
-  isOutsideLayout,
   layoutOfCompanion,
   layoutOfFolder,
   reasonToSkip,
   timeInName,
-  zoneUncertaintyMs,
-} from './layouts.ts';
+} from '../backups/layouts.ts';
 import { locate } from './location.ts';
 import { isLocalDirectory } from './operand.ts';
 import { isS3Url } from './s3/url.ts';
@@ -37,7 +33,7 @@ import { isS3Url } from './s3/url.ts';
 export interface ListOptions {
   /** Globs of the entries to skip. Each is matched with the name, and with the path below the operand. */
   exclude?: readonly string[] | undefined;
-  /** Number of backups to keep from each folder, in the order of {@link inOrderOfTime}. Defaults to all. */
+  /** Number of backups to keep from each folder and from each series in it, the newest. Defaults to all. */
   newest?: number | undefined;
   /** Also lists the dated files in a data directory, so that a stray `member` cannot hide a folder of backups. */
   isNightly?: boolean | undefined;
@@ -66,14 +62,10 @@ export interface BackupList {
   skipped: SkippedFile[];
   /** The reason why S3 could not be listed. */
   error?: ToolError;
-  /** The sign that an older backup has data that the newest one lacks. */
-  doubt?: string | undefined;
 }
 
 /** Enough for gardener's `v1/Backup-TIME`. */
 const DEPTH_MAX = 3;
-/** Allowed difference between the clocks of this host and of the host that wrote a backup. */
-export const CLOCK_SKEW_MS = 5 * 60_000;
 /** A temporary file that has not changed for this time belongs to a job that has failed. */
 const WRITING_MS_MAX = 3_600_000;
 export const LISTINGS_AT_ONCE = 8;
@@ -148,8 +140,6 @@ export async function listFolderBackups(
   const isExcluded = await loadMatcher(options.exclude);
   const list: BackupList = { path: folder.path, isFolder: true, backups: [], skipped: [] };
   await addFolder(list, folder, [], { isExcluded, options, context, listings: new Map(), added: new Map() });
-  const newest = byTime(list.backups).ordered.at(-1);
-  list.doubt = newest && (doubtAboutNewest(newest.path, list.backups) ?? doubtAboutName(newest, list));
   return withNewest(list, options.newest ?? Infinity);
 }
 
@@ -157,11 +147,6 @@ export async function listFolderBackups(
 export function failedList(path: string, error: unknown): BackupList {
   if (!(error instanceof ToolError) || error.code === 'interrupted' || error.code === 'usage') throw error;
   return { path, isFolder: path.endsWith('/'), backups: [], skipped: [], error };
-}
-
-function doubtAboutName({ path }: ListedBackup, { backups }: BackupList): string | undefined {
-  if (FAILED_SUFFIX.test(path) || !isOutsideLayout(path, backups)) return undefined;
-  return `the newest file, ${path}, is not named like the other backups, and may be an old copy`;
 }
 
 /** A prefix in S3 has no time, so that of the database stands for a data directory. */
@@ -324,38 +309,10 @@ function newestModifiedMs(entries: readonly FolderEntry[]): number | undefined {
   );
 }
 
-/** Returns the time in a name from a layout, unless it is in the future. A copy or an upload gives the file a new time. */
-function pastTimeInName(path: string, nowMs: number): number | undefined {
-  const timeMs = isNamedAsBackup(path.replace(FAILED_SUFFIX, '')) ? timeInName(path) : NaN;
-  return timeMs <= nowMs + CLOCK_SKEW_MS + zoneUncertaintyMs(path) ? timeMs : undefined;
-}
-
-/** Orders files from oldest to newest: by the name for a layout, and otherwise by the modification time. An unknown time comes last. */
-export function inOrderOfTime<T extends Pick<ListedBackup, 'path' | 'modifiedMs'>>(
-  backups: readonly T[],
-  nowMs: number,
-): T[] {
-  const backupTimeMs = ({ path, modifiedMs }: T): number =>
-    pastTimeInName(path, nowMs) ?? modifiedMs ?? nowMs + CLOCK_SKEW_MS;
-  return backups.toSorted((a, b) => backupTimeMs(a) - backupTimeMs(b));
-}
-
-/** Orders backups from oldest to newest. `postdated` are those with a time in the future, which can be the newest or not. */
-function byTime(backups: readonly ListedBackup[]): Record<'ordered' | 'postdated', ListedBackup[]> {
-  const nowMs = Date.now();
-  const isPostdated = ({ path, modifiedMs = 0 }: ListedBackup): boolean =>
-    modifiedMs > nowMs + CLOCK_SKEW_MS && pastTimeInName(path, nowMs) === undefined;
-  const dated = backups.filter((backup) => !isPostdated(backup));
-  return {
-    ordered: inOrderOfTime(dated, nowMs),
-    postdated: backups.filter(isPostdated),
-  };
-}
-
 function withNewest(list: BackupList, count: number): BackupList {
-  const { ordered } = byTime(list.backups);
+  if (count === Infinity) return list;
   // The folder itself is the input that `restore` reads.
-  const older = new Set(ordered.slice(0, -count).filter(({ path }) => path !== list.path));
+  const older = new Set(listOlder(list.backups, count, Date.now()).filter(({ path }) => path !== list.path));
   if (older.size === 0) return list;
   const olderFolders = new Set([...older].map(({ path }) => dirname(path)));
   const backups = list.backups.filter((backup) => !older.has(backup));
@@ -375,17 +332,6 @@ function withNewest(list: BackupList, count: number): BackupList {
 /** Returns false for a local file that does not begin like a database or an archive. */
 export const looksLikeBackup = ({ path }: ListedBackup): boolean =>
   isS3Url(path) || isBackup(path) || isArchive(path);
-
-/** Returns the newest backup. Returns undefined if no local file looks like a backup. */
-export function findNewestBackup({ backups }: BackupList): ListedBackup | undefined {
-  const { ordered, postdated } = byTime(backups);
-  return backups.some(looksLikeBackup) ? (ordered.at(-1) ?? postdated.at(-1)) : undefined;
-}
-
-/** Returns a backup whose time in the future makes the order unknown, if there is one. */
-export function findPostdatedBackup({ backups }: BackupList): ListedBackup | undefined {
-  return backups.length > 1 ? byTime(backups).postdated[0] : undefined;
-}
 
 function isArchive(path: string): boolean {
   try {

@@ -19,7 +19,7 @@ import {
   mayBeKubespray,
   parseGardenerName,
   reasonToSkip,
-} from './layouts.ts';
+} from '../backups/layouts.ts';
 
 type Meaning = 'database' | 'packed' | 'other';
 

@@ -15,7 +15,7 @@ import type { Context } from '../context.ts';
 import { listSegments } from '../format/wal/reader.ts';
 import { isLevelFile } from './file-type.ts';
 import { childPath, type FolderEntry } from './folder-entry.ts';
-import { type BackupLayout, layoutOfFolder, mayBeKubespray } from './layouts.ts';
+import { type BackupLayout, layoutOfFolder, mayBeKubespray } from '../backups/layouts.ts';
 import { isS3Url } from './s3/url.ts';
 
 export interface Folder {

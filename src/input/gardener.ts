@@ -7,7 +7,7 @@ import { ToolError } from '../errors.ts';
 import type { Context } from '../context.ts';
 import type { FolderEntry } from './folder-entry.ts';
 import { type Folder, listFolder } from './folder.ts';
-import { isDelta, parseGardenerName } from './layouts.ts';
+import { isDelta, parseGardenerName } from '../backups/layouts.ts';
 
 const APPLY_HINT = "gardener's etcdbrctl restore applies deltas";
 const HINT = `pass the path of one file Full-*; ${APPLY_HINT}`;

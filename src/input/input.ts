@@ -140,15 +140,8 @@ async function takeNewest(operand: string, folder: Folder, context: Context): Pr
   assertNotGardenerFolder(folder);
   const record = context.inputs?.get(operand);
   if (record && record.path !== operand) return record.path;
-  const newest = await (await import('./newest-backup.ts')).chooseNewestBackup(operand, context);
-  if (!newest) return undefined;
-  const { path, count, doubt, deltas } = newest;
-  const choice = `${operand}: reading ${path}, ${count === 1 ? 'its only backup' : `the newest of ${count} backups`}`;
-  context.notice?.(
-    [choice, doubt, deltas].filter(Boolean).join('; '),
-    doubt || deltas ? undefined : 'routine',
-  );
-  if (record) record.path = path;
+  const path = await (await import('./newest-backup.ts')).takeNewestBackup(operand, 'read', context);
+  if (record && path !== undefined) record.path = path;
   return path;
 }
 

@@ -1,18 +1,43 @@
 /** Chooses the backup that stands for a folder of backups. */
+import { chooseNewest, type Doubt, type NewestChoice } from '../backups/newest.ts';
 import type { Context } from '../context.ts';
-import { findNewestBackup, listBackups, looksLikeBackup } from './backup-list.ts';
-import { FAILED_SUFFIX } from './backup-name.ts';
+import { RefusedError } from '../errors.ts';
+import { type BackupList, listBackups, type ListedBackup, looksLikeBackup } from './backup-list.ts';
 import { describeLaterDeltas } from './gardener.ts';
-import { isOutsideLayout } from './layouts.ts';
+
+/** The doubts at which each use of a folder needs the name of a backup. The others are warnings. */
+const REFUSALS = {
+  read: ['several'],
+  drill: ['several', 'fall', 'future'],
+  recover: ['several', 'fall', 'new-id'],
+  restore: ['several', 'fall', 'future', 'new-id', 'suspect'],
+} satisfies Record<string, Array<Doubt['kind']>>;
+
+export type FolderUse = keyof typeof REFUSALS;
 
 interface NewestBackup {
   path: string;
   /** Number of backups in the folder. */
   count: number;
-  /** The sign that it may be the wrong one. */
-  doubt: string | undefined;
+  doubts: Doubt[];
   /** A sentence on the deltas of gardener that continue it. */
   deltas: string | undefined;
+}
+
+/** Returns undefined if the list is not a folder, or if none of its local files looks like a backup. */
+export function chooseInList({ isFolder, backups }: BackupList): NewestChoice<ListedBackup> | undefined {
+  return isFolder && backups.some(looksLikeBackup) ? chooseNewest(backups, Date.now()) : undefined;
+}
+
+/** Throws `backup.choice` if a doubt rules out the newest backup of the folder for this use. */
+export function assertChosen(folder: string, doubts: readonly Doubt[], use: FolderUse): void {
+  const refused: ReadonlyArray<Doubt['kind']> = REFUSALS[use];
+  const doubt = doubts.find(({ kind }) => refused.includes(kind));
+  if (!doubt) return;
+  const canSelect = use === 'drill' && doubt.kind === 'several';
+  throw new RefusedError('backup.choice', `cannot choose a backup in ${folder}: ${doubt.text}`, {
+    hint: `pass one backup instead of the folder${canSelect ? ', or select a series with --source' : ''}`,
+  });
 }
 
 /** Returns undefined if the path is not a folder with backups. Throws if it cannot be listed. */
@@ -23,10 +48,28 @@ export async function chooseNewestBackup(
   const list = await listBackups(folder, {}, context);
   if (list.error) throw list.error;
   const backups = list.backups.filter(({ sizeBytes }) => sizeBytes !== undefined);
-  const newest = list.isFolder ? findNewestBackup({ ...list, backups }) : undefined;
-  if (newest === undefined || newest.path === folder) return undefined;
+  const choice = chooseInList({ ...list, backups });
+  if (choice === undefined || choice.newest.path === folder) return undefined;
+  const { newest, doubts } = choice;
   const { path } = newest;
-  const isSuspect = isOutsideLayout(path, backups) || FAILED_SUFFIX.test(path) || !looksLikeBackup(newest);
-  const doubt = isSuspect ? `its newest file, ${path}, may not be a good backup` : list.doubt;
-  return { path, count: backups.length, doubt, deltas: await describeLaterDeltas(path, context) };
+  if (doubts.length === 0 && !looksLikeBackup(newest))
+    doubts.push({ kind: 'suspect', text: `its newest file, ${path}, may not be a good backup` });
+  return { path, count: backups.length, doubts, deltas: await describeLaterDeltas(path, context) };
+}
+
+/** Returns the newest backup, and names it in a notice. Throws like {@link assertChosen}. */
+export async function takeNewestBackup(
+  folder: string,
+  use: FolderUse,
+  context: Context,
+): Promise<string | undefined> {
+  const newest = await chooseNewestBackup(folder, context);
+  if (!newest) return undefined;
+  const { path, count, doubts, deltas } = newest;
+  if (deltas !== undefined) doubts.push({ kind: 'suspect', text: deltas });
+  assertChosen(folder, doubts, use);
+  const choice = `${folder}: reading ${path}, ${count === 1 ? 'its only backup' : `the newest of ${count} backups`}`;
+  const warnings = doubts.map(({ text }) => text);
+  context.notice?.([choice, ...warnings].join('; '), warnings.length > 0 ? undefined : 'routine');
+  return path;
 }

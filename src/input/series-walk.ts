@@ -29,7 +29,7 @@ import {
   parseGardenerName,
   reasonToSkip,
   timeInName,
-} from './layouts.ts';
+} from '../backups/layouts.ts';
 import { isS3Url } from './s3/url.ts';
 
 export interface FoundSeries {

@@ -29,7 +29,7 @@ import { HEAD_SIZE } from './file-type.ts';
 import { childPath } from './folder-entry.ts';
 import { readFolder } from './folder.ts';
 import { assertFreeSpace, sizeAtLeast } from './free-space.ts';
-import { isNamedAsBackup, mayBeKubespray, parseGardenerName } from './layouts.ts';
+import { isNamedAsBackup, mayBeKubespray, parseGardenerName } from '../backups/layouts.ts';
 import { type Bundle, checkBundle } from './manifest-check.ts';
 import { MANIFEST_NAME } from './manifest.ts';
 import { PartWriter } from './part-writer.ts';

@@ -23,11 +23,12 @@ import {
   noBackupError,
   type SkippedFile,
 } from '../input/backup-list.ts';
+import { assertChosen, chooseInList } from '../input/newest-backup.ts';
 import type { Context } from '../context.ts';
 import { openDamagedInput } from '../input/damaged-input.ts';
 import { hasDatabaseRemains } from '../input/file-cause.ts';
 import type { OpenedInput } from '../input/input.ts';
-import { isNamedAsText } from '../input/layouts.ts';
+import { isNamedAsText } from '../backups/layouts.ts';
 import { listMemberFiles, mayHoldData } from '../input/member-files.ts';
 import { isS3Url } from '../input/s3/url.ts';
 import { schemaOfView } from '../datadir/schema-reader.ts';
@@ -93,7 +94,12 @@ export async function recover(
   using inputs = disposableList<OpenedInput>();
   const unreadable = new Map<string, ToolError>();
   const lists = (await listInputs(paths, options, context)).map(withInputs);
-  for (const { doubt } of lists) if (doubt) context.notice?.(`Warning: ${doubt}`);
+  for (const list of lists) {
+    const doubts = chooseInList(list)?.doubts ?? [];
+    // A second input, or a point, decides the history.
+    if (lists.length === 1 && options.until === undefined) assertChosen(list.path, doubts, 'recover');
+    for (const { text } of doubts) context.notice?.(`Warning: ${text}`);
+  }
   const listed = new Map(lists.flatMap((list) => list.backups).map((backup) => [backup.path, backup]));
   for (const { path, sizeBytes = Infinity } of listed.values()) {
     try {

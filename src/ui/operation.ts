@@ -224,9 +224,10 @@ function selectNamedFlags<F extends Flags>(flags: F): F {
 
 /** Adds the operands that stand for options to the flags of a call. */
 function withPositions<F extends Flags>(flags: F, call: CommandCall<F>): CommandCall<F> {
-  const values = Object.entries(flags).flatMap(([name, { position }]) =>
-    position === undefined ? [] : [[name, call.operands[position]] as const],
-  );
+  const values = Object.entries(flags).flatMap(([name, { position, kind }]) => {
+    if (position === undefined) return [];
+    return [[name, kind === 'list' ? call.operands.slice(position) : call.operands[position]] as const];
+  });
   return { ...call, flags: { ...call.flags, ...Object.fromEntries(values) } };
 }
 

@@ -3,7 +3,7 @@ import { createHash } from 'node:crypto';
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
-import { formatBackupName } from '../../src/input/backup-name.ts';
+import { backupName, sealOf } from '../support/backup-names.ts';
 import { buildDatabase, deletion, type Pair, put, sealed } from '../store/database-builder.ts';
 import { measure, type Measurement, median } from './measure.ts';
 
@@ -58,10 +58,9 @@ const backupOf =
 
 function writeFolder(path: string, count: number): void {
   const bytes = gzipSync(toBackup([]));
-  const series = { clusterId: 1n, source: 'job', revision: 2, keyCount: 1 };
   mkdirSync(path);
   for (let day = 0; day < count; day++) {
-    const name = formatBackupName({ ...series, timeMs: day * DAY_MS, extension: '.db.gz', mark: 'good' });
+    const name = backupName({ rules: 'd7', seal: sealOf(bytes), timeMs: day * DAY_MS });
     writeFileSync(join(path, name), bytes);
   }
 }

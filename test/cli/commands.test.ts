@@ -98,6 +98,7 @@ const WITHOUT_INPUT = [
   'member install',
   'backup',
   'backup ls',
+  'backup prune',
   'version',
   'completion',
   'runbook',

@@ -170,6 +170,7 @@ test('leaves out only the commands that need a host or a server, or read no data
       'runbook',
       'backup',
       'backup ls',
+      'backup prune',
       'check disk',
       'kv restore',
       'member replace',

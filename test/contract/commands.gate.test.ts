@@ -43,6 +43,7 @@ const OTHER_CASES: ReadonlyArray<[keyof SoundInputs['printed'], string]> = [
   ['state', 'edit PATH --compact -o OUT'],
   ['state', 'drill PATH OUT'],
   ['backups', 'backup ls PATH --keep 1'],
+  ['backups', 'backup prune PATH --keep 1 --dry-run'],
 ];
 const CASES = [...INSPECT_CASES, ...OTHER_CASES.map(([on, line]) => ({ on, args: line.split(' ') }))];
 /** Commands that need a host or a server, or print no report. */

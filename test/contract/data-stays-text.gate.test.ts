@@ -36,6 +36,7 @@ const LINES = [
   'verify TAR',
   'verify NAME',
   'backup ls DIR',
+  'backup prune DIR --keep 1',
   'restore DB --data-dir OUT --dry-run',
   'recover DB -o OUT',
   'edit DB --compact -o OUT',

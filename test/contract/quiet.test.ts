@@ -75,6 +75,12 @@ test('the loss in a partial recovery is printed by each command that uses it', a
   await assertWarns(t, (output) => ['report', PARTIAL, '-o', `${output}.html`], /partial recovery/);
 });
 
+test('an edit of a partial recovery stays one', async (t) => {
+  const edited = out(t);
+  await runCommand(['edit', PARTIAL, '--compact', '-o', edited]);
+  await assertWarns(t, () => ['verify', edited], /partial recovery/);
+});
+
 test('an alarm is printed by each command that writes a backup with it, or compares one', async (t) => {
   const member = join(unpacked('datadir/misc-alarm-downgrade-promote-3.6.tar.gz'), 'mi');
   const backup = out(t);

@@ -13,7 +13,7 @@ import { findHost } from '../../src/host/find.ts';
 import { readReplaced } from '../../src/host/replaced.ts';
 import { Root } from '../../src/host/root.ts';
 import { startCommands } from '../../src/host/service.ts';
-import { parseBackupName } from '../../src/input/backup-name.ts';
+import { parseBackupName } from '../../src/backups/name.ts';
 import { decodeManifest, encodeManifest } from '../../src/input/manifest.ts';
 import { untarGz } from '../support/bundles.ts';
 import { runCommand } from '../support/command.ts';

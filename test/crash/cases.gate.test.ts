@@ -24,6 +24,7 @@ const EXEMPT: Readonly<Record<string, string>> = {
   backup:
     'is covered by backup-kills.test.ts and commands/backup/backup.gate.test.ts; its names differ between worlds',
   'backup ls': 'writes only its metrics, with the code of verify, which has a case',
+  'backup prune': 'only removes whole files',
   'check disk': 'writes only a temporary file, which it never commits',
   ctl: 'writes only in `ctl snapshot save`, which is the case "save from a running server"',
   drill: 'writes a disposable directory with restore, which has cases',

@@ -2,12 +2,8 @@ import assert from 'node:assert/strict';
 import { copyFileSync, mkdirSync, utimesSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { test } from 'node:test';
-import {
-  type BackupList,
-  listBackups,
-  type ListOptions,
-  findNewestBackup,
-} from '../../src/input/backup-list.ts';
+import { type BackupList, listBackups, type ListOptions } from '../../src/input/backup-list.ts';
+import { chooseInList } from '../../src/input/newest-backup.ts';
 import { plainContext } from '../../src/context.ts';
 import { plantMember } from '../check/directories.ts';
 import { fixture } from '../support/fixtures.ts';
@@ -52,7 +48,7 @@ test('finds the newest backup among all files that verify checks', async (t) => 
   copyFileSync(fixture('snap/snap-3.6.db'), join(folder, 'old.db'));
   utimesSync(join(folder, 'old.db'), 1, 1);
   copyFileSync(fixture('datadir/datadir-3.6.tar.gz'), join(folder, 'new.tar.gz'));
-  assert.equal(findNewestBackup(await listOf(folder))?.path, join(folder, 'new.tar.gz'));
+  assert.equal(chooseInList(await listOf(folder))?.newest.path, join(folder, 'new.tar.gz'));
 });
 
 test('lists the dated files beside a stray member for the nightly check', async (t) => {

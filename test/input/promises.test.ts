@@ -4,11 +4,11 @@ import { mkdirSync, utimesSync, writeFileSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { gzipSync } from 'node:zlib';
-import { buildDatabase, put } from '../store/database-builder.ts';
+import { buildDatabase, put, sealed } from '../store/database-builder.ts';
 import { type CommandResult, runCommand } from '../support/command.ts';
 import { scratch } from '../support/scratch.ts';
 import { backupName } from '../support/backup-names.ts';
-import { type BackupName } from '../../src/input/backup-name.ts';
+import { type BackupName } from '../../src/backups/name.ts';
 import { listBackups } from '../../src/input/backup-list.ts';
 import { plainContext } from '../../src/context.ts';
 
@@ -42,7 +42,7 @@ test('a command that shows keys reads the newest backup, and names it once', asy
 
 test('other commands refuse the folder', async (t) => {
   const run = prepare(t, { 'z.db': OLD, 'a.db': NEW });
-  for (const line of ['status b', 'restore b --dry-run', 'kv restore b old --endpoints 127.0.0.1:0 --json']) {
+  for (const line of ['status b', 'kv restore b old --endpoints 127.0.0.1:0 --json']) {
     const { exitCode, stdout, stderr } = await run(line);
     assert.notEqual(exitCode, 0);
     assert.match(stdout + stderr, /is a directory with 2 backups|kind\.unknown/, line);
@@ -85,18 +85,80 @@ test('the time in a name decides, and not that of the file', async (t) => {
   assert.doesNotMatch(stderr, /may/);
 });
 
-for (const [what, names, doubt] of [
-  ['a lower revision', [named(1, { revision: 3 }), named(2)], /revision fell from 3 to 2/],
-  ['less than half of the keys', [named(1, { keyCount: 3 }), named(2)], /key count fell from 3 to 1/],
-  ['a fall before it', [named(1, { revision: 3 }), named(2), named(3, { revision: 9 })], /revision fell/],
-  ['another job', [named(1, { revision: 3, source: 'other' }), named(2)], /two clusters have the same id/],
-  ['another cluster', [named(1, { revision: 3, clusterId: 8n }), named(2)], /cluster id changed/],
-  ['a failed check', [named(1), named(2, { mark: 'damaged' })], /may not be a good backup/],
-] as const)
+const RESTORE = 'restore b --data-dir out --dry-run';
+const BACKUP = gzipSync(sealed(NEW));
+
+test('restore takes the newest backup, and names it', async (t) => {
+  const run = prepare(t, { [named(2)]: BACKUP, [named(1)]: gzipSync(OLD) });
+  const { exitCode, stderr } = await run(RESTORE);
+  assert.equal(exitCode, 0, stderr);
+  assert.ok(stderr.includes(`reading b/${named(2)}`));
+});
+
+/** Each row has the commands that refuse. The others read the newest backup, with the doubt as a warning. */
+const DOUBTS = [
+  [
+    'a lower revision',
+    [named(1, { revision: 3 }), named(2)],
+    /revision fell from 3 to 2/,
+    'restore drill recover',
+  ],
+  [
+    'less than half of the keys',
+    [named(1, { keyCount: 3 }), named(2)],
+    /key count fell from 3 to 1/,
+    'restore drill recover',
+  ],
+  [
+    'a fall before it',
+    [named(1, { keyCount: 9 }), named(2), named(3, { keyCount: 7 })],
+    /key count fell/,
+    'restore drill recover',
+  ],
+  [
+    'another job',
+    [named(1, { source: 'other' }), named(2)],
+    /there are 2 series/,
+    'restore drill recover kv',
+  ],
+  [
+    'another cluster id',
+    [named(1, { clusterId: 8n }), named(2)],
+    /cluster id has changed/,
+    'restore recover',
+  ],
+  ['a failed check', [named(1), named(2, { mark: 'damaged' })], /is damaged; the newest usable/, 'restore'],
+  [
+    'another size than in its name',
+    [named(1), named(2, { rules: '' })],
+    /but was stored with 600/,
+    'restore',
+  ],
+  ['a time in the future', [named(1), named(1e5)], /has a time in the future/, 'restore drill'],
+  [
+    'a copy with a later time',
+    ['2020-01-02.db.gz', '2020-01-01.db.gz'],
+    /has a later time in its name/,
+    'restore',
+  ],
+] as const;
+const USES = { restore: RESTORE, drill: 'drill b --etcd ./absent', recover: 'recover b', kv: 'kv ls b' };
+
+for (const [what, names, doubt, refusing] of DOUBTS)
   test(`doubts the newest backup for ${what}`, async (t) => {
-    const run = prepare(t, Object.fromEntries(names.map((name) => [name, gzipSync(NEW)])));
-    assert.match((await run('kv ls b')).stderr, doubt);
+    const run = prepare(t, Object.fromEntries(names.map((name) => [name, BACKUP])));
+    for (const [name, line] of Object.entries(USES)) {
+      const { exitCode, stderr } = await run(line);
+      assert.equal(exitCode === 4, refusing.includes(name), line);
+      assert.match(stderr.replaceAll(/\s+/g, ' '), doubt, line);
+    }
   });
+
+test('verify offers no restore of a backup from after a loss of data', async (t) => {
+  const run = prepare(t, { [named(1, { revision: 3 })]: BACKUP, [named(2)]: BACKUP });
+  const { stdout } = await run('verify b');
+  assert.deepEqual(stdout.match(/(?<=etcdkit restore b\/)\S+/g), [named(1, { revision: 3 })]);
+});
 
 const DAY_SECONDS = 86_400;
 
@@ -120,7 +182,7 @@ const DATED: ReadonlyArray<[title: string, files: Parameters<typeof writeDated>[
     { [named(2)]: [gzipSync(NEW), DAY_SECONDS], [named(1)]: [gzipSync(OLD), -60] },
   ],
   [
-    'the time of a file decides if that in its name is in the future',
+    'a file whose name is in the future is not the newest',
     { [named(2)]: [gzipSync(NEW), -60], [named(1, { timeMs: Date.UTC(2200, 0) })]: [gzipSync(OLD), -1e9] },
   ],
 ];

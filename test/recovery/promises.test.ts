@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { appendFileSync, cpSync, utimesSync } from 'node:fs';
 import { test, type TestContext } from 'node:test';
 import { gzipSync } from 'node:zlib';
-import type { BackupName } from '../../src/input/backup-name.ts';
+import type { BackupName } from '../../src/backups/name.ts';
 import { plainContext } from '../../src/context.ts';
 import { listPastBackups } from '../../src/recovery/past-search.ts';
 import { readState } from '../../src/recovery/state.ts';
@@ -175,6 +175,13 @@ test('restore, recover, diff and hashkv get the same state, and change no input'
   const hash = async (input: string): Promise<string> =>
     (await folder.run(`hashkv ${input} --rev 16`)).stdout;
   assert.equal(await hash(`m --backups ${names.get(16)}`), await hash(names.get(16)!));
+});
+
+test('recover with --backups reads its further inputs too', async (t) => {
+  const { folder } = await setUp(t);
+  const { stdout } = await folder.run('recover m last.db --until 18 --backups b --json');
+  assert.ok(JSON.parse(stdout).paths.includes('last.db'), stdout);
+  await folder.runKeeping('recover m absent.db --until 18 --backups b -o out.db', { exitCode: 1 });
 });
 
 test('writes nothing for a revision that no backup holds, or for --backups without a point', async (t) => {

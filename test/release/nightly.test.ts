@@ -8,7 +8,7 @@ import { basename, dirname, join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { gzipSync } from 'node:zlib';
 import { parse, stringify } from 'yaml';
-import { formatBackupName } from '../../src/input/backup-name.ts';
+import { backupName } from '../support/backup-names.ts';
 import { debianPackages } from '../oracle/debian.ts';
 import { changeValue, HOUR_MS, writeBackup } from '../support/backup-series.ts';
 import { startBackupSource } from '../support/backup-source.ts';
@@ -324,7 +324,7 @@ for (const [name, hoursBySource, code, alerts] of LISTS)
           revision: 2,
           keyCount: 1,
         };
-        const file = formatBackupName({ ...facts, extension: '.db.gz.age', mark: 'good' });
+        const file = backupName({ ...facts, extension: '.db.gz.age' });
         writeFileSync(join(volumes.backups, file), 'age-encryption.org/v1\n'.padEnd(4096), { mode: 0 });
       }
       const [actual, metrics] = await runOn(volumes, args);

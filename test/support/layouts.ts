@@ -9,7 +9,7 @@ import { plainContext } from '../../src/context.ts';
 import { listInputs, type ListOptions } from '../../src/input/backup-list.ts';
 import { toExitStatus } from '../../src/commands/verify/command.ts';
 import { BACKUP_STATES, type BackupState } from '../../src/commands/verify/states.ts';
-import { type Series, verifySeries } from '../../src/commands/verify/verify-series.ts';
+import { type VerifiedBackups, verifySeries } from '../../src/commands/verify/verify-series.ts';
 import { verifySnapshot } from '../../src/check/verify-input.ts';
 import { tarOf, zipOf } from './archives.ts';
 import { readFixture, unpacked } from './fixtures.ts';
@@ -81,7 +81,7 @@ export function writeFiles(folder: string, files: Files): string {
   return folder;
 }
 
-interface CountedSeries extends Series {
+interface CountedSeries extends VerifiedBackups {
   outcome: ReturnType<typeof toExitStatus>;
   counts: Record<BackupState, number>;
 }

@@ -7,7 +7,6 @@
  */
 import { onDispose } from '../../base/closing.ts';
 import { argument, sh } from '../../base/text/shell.ts';
-import { Pacer } from '../../base/work/pacer.ts';
 import type { KubeNeeds } from '../../check/kube-needs.ts';
 import { leavesUnchecked } from '../../check/report.ts';
 import { CorruptError, type Finding, RefusedError, ToolError, UsageError } from '../../errors.ts';
@@ -15,22 +14,20 @@ import { startEncryption } from '../../format/archive/age.ts';
 import { formatId } from '../../format/ids.ts';
 import type { HostOptions } from '../../host/find.ts';
 import { Root } from '../../host/root.ts';
-import {
-  type BackupMark,
-  formatBackupName,
-  isUsable,
-  isValidSource,
-  parseBackupName,
-} from '../../input/backup-name.ts';
-import { describeFall } from '../../input/backup-series.ts';
+import { catalog, type Series } from '../../backups/catalog.ts';
+import { describeFall } from '../../backups/falls.ts';
+import { type BackupMark, isUsable, isValidSource } from '../../backups/name.ts';
+import { listSeriesWarnings } from '../../backups/warnings.ts';
 import type { Context } from '../../context.ts';
-import { childPath } from '../../input/folder-entry.ts';
 import { readFolder } from '../../input/folder.ts';
 import { ScratchDirectory } from '../../input/scratch-directory.ts';
-import { type BackupDestination, openDestination } from './destination.ts';
+import { openDestination } from './destination.ts';
+import { toListedFiles } from './listing.ts';
+import { removeBackups, removeAbandoned } from './removal.ts';
+import { storeBackup } from './storing.ts';
 import { chooseMembers } from '../../client/member-choice.ts';
 import { type LeftOutPath, listMissingPaths, readIncludedFiles } from './included.ts';
-import { parseListing, planRetention, type RetentionRules } from './retention.ts';
+import { formatRules, listExpired, planRetention, type RetentionRules } from '../../backups/retention.ts';
 import { deriveSource, warnOfNewSeries } from './source.ts';
 import type { SseOptions } from './sse.ts';
 import type { ConnectionOptions } from '../../ui/connection-flags.ts';
@@ -42,8 +39,6 @@ import { isDirectory } from '../../base/fs/directory.ts';
 import { andMore } from '../../base/text/humanize.ts';
 import { fetchFromAny } from './fetching.ts';
 
-/** No job runs this long, so an older temporary file belongs to a killed job. */
-const LEFTOVER_AGE_MS = 24 * 3_600_000;
 const LEFT_OUT_SHOWN_MAX = 10;
 const VERBS =
   /^(?:ls|list|get|show|describe|status|check|verify|create|save|run|restore|prune|forget|delete|rm|help)$/;
@@ -51,7 +46,7 @@ const VERBS =
 /** The options of `backup`. Without `endpoints`, it uses the etcd of this host. */
 export interface BackupOptions
   extends RunOptions, ConnectionOptions, HostOptions, RetentionRules, SseOptions {
-  /** Name of this job, which prunes only its own backups. Defaults to a hash of the endpoints. */
+  /** Name of the series of this job. Defaults to a hash of the endpoints. */
   source?: string | undefined;
   /** Public keys of age, `age1…`. Each of their secret keys can decrypt the backup. */
   encryptTo?: readonly string[] | undefined;
@@ -91,9 +86,11 @@ export interface BackupResult {
   hasOldVersions: boolean;
   /** Number of usable backups of this series that remain, including the new one. */
   keptCount: number;
-  /** Members that were passed over, alarms, and the backups that are kept for earlier falls. */
+  /** Number of backups of this series that have other rules or none, so that only `backupPrune` removes them. */
+  otherRulesCount: number;
+  /** Members that were passed over, alarms, and an open fall. */
   warnings: string[];
-  /** Code of an error after the backup was stored: `backup.regressed`, `backup.split`, `backup.included`, `kube.encrypted` or one of pruning. */
+  /** Code of an error after the backup was stored: `backup.regressed`, `backup.split`, `backup.included`, `backup.unencrypted`, `kube.encrypted` or one of pruning. */
   failure: string | null;
   /** Duration of the job. */
   tookMs: number;
@@ -147,47 +144,43 @@ export async function backup(
   const { packed } = packing;
   const failures = listShortfalls(choice.splits, leftOut, endpoint);
   if (fetched.keyFailure) failures.push(fetched.keyFailure);
-  const mark = chooseMark(damage, failures);
   const source = options.source ?? deriveSource(server, fetched.member);
   const encrypted = included.size > 0 ? '.tar.gz.age' : '.db.gz.age';
   const extension = isEncrypted ? encrypted : '.db.gz';
-  const named = { timeMs, clusterId, source, revision, keyCount, extension, mark } as const;
-  const added = { ...named, name: formatBackupName(named), sizeBytes: packed.size };
-  const path = childPath(folder, added.name);
-  await destination.store(added.name, packed, createCheck(path));
-  warnings.push(...destination.warnings);
+  const mark = chooseMark(damage, failures);
+  const name = { timeMs, clusterId, source, revision, keyCount, extension, mark } as const;
+  const { path, shortfall } = await storeBackup(
+    { folder, destination, name, rules: options, packed, createCheck },
+    context,
+  );
+  if (shortfall) failures.push(shortfall);
 
-  const others = parseListing(entries);
-  const series = [
-    ...others.filter((other) => other.clusterId === clusterId && other.source === source),
-    added,
-  ];
-  series.sort((a, b) => a.timeMs - b.timeMs);
-  const { reasons, falls } = planRetention(series, options, timeMs);
-  const expired = series.filter((stored) => reasons.get(stored)!.length === 0).map(({ name }) => name);
-  const pruning = await prune(destination, expired, context);
-  if (!pruning.failure) await removeLeftovers(destination, clusterId, context);
+  // A later time is in the future, so that this run removes no newer backup.
+  const all = catalog([...toListedFiles(folder, entries), { path, sizeBytes: packed.size }], timeMs);
+  const series = all.find(({ backups }) => backups.some((stored) => stored.path === path))!;
+  const pruning = await removeBackups(
+    destination,
+    listExpired(planRetention(series, options, 'own')),
+    context,
+  );
+  if (!pruning.failure) await removeAbandoned(destination, name, context);
   if (damage) {
     const message = `the backup of ${endpoint} fails its check: ${damage.message}; it is kept as ${path}`;
     throw new (mark === 'unchecked' ? ToolError : CorruptError)(damage.code, message, {
       hint: step('', sh`etcdkit verify ${argument(path)}`),
     });
   }
-  warnings.push(...warnOfNewSeries(added, others));
-  if (series.at(-1) !== added)
-    warnings.push(`${series.at(-1)!.name} has a later time than the new backup: check the clock`);
-
-  for (const fall of falls) {
-    const paths = [fall.before, fall.after].map((side) => childPath(folder, side.name));
-    const message = `${describeFall(fall)}, so ${paths.join(' and ')} are kept until you delete them`;
-    const hint = 'if the cluster has lost data, restore the first of the two';
-    if (fall.after === added) failures.unshift(new CorruptError('backup.regressed', message, { hint }));
-    else warnings.push(message);
-  }
+  warnings.push(...warnOfNewSeries(series, all));
+  if (series.past.length < series.backups.length)
+    warnings.push(`${series.backups.at(-1)!.path} has a later time than the new backup: check the clock`);
+  const regression = findRegression(series, path);
+  if (regression) failures.unshift(regression);
+  warnings.push(...listSeriesWarnings([regression ? { ...series, openFall: undefined } : series]));
   const [failure, ...further] = [...failures, ...(pruning.failure ? [pruning.failure] : [])];
   warnings.push(...further.map(({ message }) => message));
   if (failure) options.onFailure?.(failure);
-  const removed = new Set(pruning.removed);
+  const removed = new Set(pruning.removedPaths);
+  const rules = formatRules(options);
   return {
     output: path,
     endpoint,
@@ -200,13 +193,27 @@ export async function backup(
     includedCount: included.size,
     leftOut,
     missingPaths: listMissingPaths(root, fetched.kubernetes, included),
-    prunedPaths: pruning.removed.map((name) => childPath(folder, name)),
+    prunedPaths: pruning.removedPaths,
     hasOldVersions: destination.hasOldVersions,
-    keptCount: series.filter((stored) => isUsable(stored) && !removed.has(stored.name)).length,
+    keptCount: series.backups.filter((stored) => isUsable(stored) && !removed.has(stored.path)).length,
+    otherRulesCount: rules === '' ? 0 : series.past.filter((stored) => stored.rules !== rules).length,
     warnings,
     failure: failure?.code ?? null,
     tookMs: Math.round(performance.now() - began),
   };
+}
+
+/** Returns the error for a fall to the new backup at `path`. */
+function findRegression({ falls, openFall }: Series, path: string): ToolError | undefined {
+  const fall = falls.find(({ after }) => after.path === path);
+  if (!fall) return undefined;
+  return new CorruptError(
+    'backup.regressed',
+    `${describeFall(fall)} between ${fall.before.path} and ${path}`,
+    {
+      hint: `if the cluster has lost data, restore ${openFall!.before.path}`,
+    },
+  );
 }
 
 /** Returns the errors of a run that stores a good database, but not all that was asked for. */
@@ -262,45 +269,4 @@ function assertValid(folder: string, { encryptTo = [], include = [], source }: B
       `${flagText('include')} needs ${flagText('encrypt-to')}, because such files are the master keys of the cluster`,
       { hint: 'create a key with age-keygen, and keep its secret part away from this host' },
     );
-}
-
-/** Removes files until one removal fails. */
-async function prune(
-  destination: BackupDestination,
-  names: readonly string[],
-  { signal }: Context,
-): Promise<{ removed: string[]; failure?: ToolError }> {
-  const removed: string[] = [];
-  try {
-    for (const name of names) {
-      new Pacer({ signal }).check();
-      await destination.remove(name);
-      removed.push(name);
-    }
-    return { removed };
-  } catch (error) {
-    if (!(error instanceof ToolError)) throw error;
-    const isInterrupted = error.code === 'interrupted';
-    return {
-      removed,
-      failure: isInterrupted ? new ToolError('interrupted', 'interrupted while pruning') : error,
-    };
-  }
-}
-
-async function removeLeftovers(
-  destination: BackupDestination,
-  clusterId: bigint,
-  context: Context,
-): Promise<void> {
-  try {
-    for (const leftover of await destination.leftovers()) {
-      const name = parseBackupName(leftover.name);
-      if (name?.clusterId === clusterId && name.timeMs < Date.now() - LEFTOVER_AGE_MS)
-        await leftover.remove();
-    }
-  } catch (error) {
-    // The job needs no permission for this, and not every server lists its uploads.
-    context.log.info({ error }, 'cannot remove the leftovers of killed jobs');
-  }
 }

@@ -10,7 +10,7 @@ import { CONNECTION_FLAGS } from '../../ui/shared-flags.ts';
 import { runWithMetrics } from '../../ui/metrics-job.ts';
 import type { BackupOptions, BackupResult } from './backup.ts';
 import { backupGauges, backupText } from './print.ts';
-import { RETENTION_FLAGS } from './retention-flags.ts';
+import { pruneCommand, RETENTION_FLAGS } from './retention-flags.ts';
 import { SSE_FLAGS } from './sse.ts';
 
 const FLAGS = {
@@ -43,10 +43,10 @@ export const backupCommand = defineOperation({
   detail: [
     'Without --endpoints, it uses the etcd of this host.',
     'Takes a backup from the healthy endpoint with the highest revision, verifies and compresses it in TMPDIR, stores it atomically under a dated name, and reads it back.',
-    'Only then does it prune. A backup stays if any --keep flag keeps it; without one, all stay. A run prunes only its own series: the backups whose names have this cluster id and this source.',
-    'If an included file cannot be read, or the endpoints have different histories, the backup is stored with -incomplete in its name, the run fails, and no unmarked backup is removed.',
+    'Only then does it prune. A backup stays if any --keep flag keeps it; without one, all stay. A run prunes only the backups of its source that were stored under the same --keep flags. For the others, run etcdkit backup prune.',
+    'If an included file cannot be read, or the endpoints have different histories, the backup is stored with -incomplete in its name, the run fails, and no unmarked backup is removed. If S3 does not confirm --sse, the mark is -unencrypted.',
     'To list the backups, run etcdkit backup ls. A folder that is named ls is ./ls.',
-    'If the new backup has a lower revision than the previous one, or less than half of its keys, the run exits with 3. Neither of these two backups is ever pruned. Two jobs can safely run at once.',
+    'If the new backup has a lower revision than the previous one, or less than half of its keys, the run exits with 3. The backups before the latest and the deepest such fall are never pruned. Two jobs can safely run at once.',
     'If a member sends nothing for 5 minutes, or for --timeout, the next endpoint is tried.',
     'With --include, the result is a bundle, which needs --encrypt-to. Every command reads it as a backup, and restore --all-members unpacks the files below its output.',
   ],
@@ -63,7 +63,7 @@ export const backupCommand = defineOperation({
   ],
   callbacks: ['onFailure'],
   load: async () => (await import('./backup.ts')).backup,
-  text: backupText,
+  text: resultText,
   run,
 });
 
@@ -73,6 +73,16 @@ export const backupCommand = defineOperation({
  * check `failure`.
  */
 export const backup = backupCommand.call;
+
+function resultText(result: BackupResult, { operands, flags }: CommandCall<typeof FLAGS>): string {
+  const rules = {
+    keep: flags.keep,
+    keepDaily: flags['keep-daily'],
+    keepWeekly: flags['keep-weekly'],
+    keepMonthly: flags['keep-monthly'],
+  };
+  return backupText(result, pruneCommand(operands[0]!, result.source, rules));
+}
 
 async function run(
   call: CommandCall<typeof FLAGS>,
@@ -87,7 +97,7 @@ async function run(
       const result = await perform({ fromCommand, onFailure: (error) => (failure = error) });
       for (const warning of result.warnings) writeNotice(`Warning: ${warning}`);
       if (format !== 'prometheus') print(result);
-      else if (output !== undefined && !quiet) writeReport(backupText(result));
+      else if (output !== undefined && !quiet) writeReport(resultText(result, call));
       return result;
     },
     gauges: backupGauges,

@@ -10,7 +10,7 @@ import type { Context } from '../../context.ts';
 import { childPath } from '../../input/folder-entry.ts';
 import { assertNoOtherCloud, GATEWAY_HINT, isS3Url } from '../../input/s3/url.ts';
 import { assertOutputName } from '../../output/name.ts';
-import { NAME_START } from '../../input/backup-name.ts';
+import { NAME_START } from '../../backups/name.ts';
 import { whileSyncing } from '../../store/new-file.ts';
 import { step } from '../../base/text/step.ts';
 import type { ServerEncryption } from '../../input/s3/write.ts';
@@ -32,15 +32,16 @@ export interface Leftover {
 }
 
 export interface BackupDestination {
-  /** Stores and checks a file. It appears under its name only as a whole, and does not stay if it differs. */
-  store(name: string, content: Extent, check: StoredCheck): Promise<void>;
+  /**
+   * Stores and checks a file. It appears under its name only as a whole, and does not stay if it differs. Throws
+   * `backup.unencrypted` if S3 does not confirm the requested encryption, unless the name `isMarked`.
+   */
+  store(name: string, content: Extent, check: StoredCheck, options?: { isMarked: boolean }): Promise<void>;
   /** Removes a file. A missing one is not an error, because another job may have removed it. */
   remove(name: string): Promise<void>;
   leftovers(): Promise<Leftover[]>;
   /** Whether a removal has only hidden its file, because the bucket has versioning. */
   readonly hasOldVersions: boolean;
-  /** Shortcomings of the stored files. */
-  readonly warnings: readonly string[];
 }
 
 /**
@@ -105,7 +106,6 @@ function inDirectory(directory: string, { disk, signal, progress }: Context): Ba
     },
     remove,
     hasOldVersions: false,
-    warnings: [],
     leftovers: async () =>
       listNames(directory)
         .filter(isTemporaryName)
@@ -131,22 +131,24 @@ async function inS3(
       ))
     );
   }
-  const warnings: string[] = [];
   let hasOldVersions = false;
   return {
-    warnings,
     get hasOldVersions() {
       return hasOldVersions;
     },
-    async store(name, content, check) {
+    async store(name, content, check, { isMarked } = { isMarked: false }) {
       const url = childPath(prefix, name);
       let isStored = false;
       try {
         const confirmed = await writeObject(url, content, context, encryption);
         isStored = true;
-        if (encryption && confirmed !== encryption.ServerSideEncryption)
-          warnings.push(
-            `the server has not confirmed the server-side encryption of ${url}, and may have ignored it`,
+        if (encryption && confirmed !== encryption.ServerSideEncryption && !isMarked)
+          throw new ToolError(
+            'backup.unencrypted',
+            'the server has not confirmed the server-side encryption',
+            {
+              hint: `use a server that supports it, or encrypt with ${flagText('encrypt-to')}`,
+            },
           );
         await check(readObject(url, context, content.size)).catch((error: unknown) => {
           if (!(error instanceof ToolError) || error.code !== 'io.not-found') throw error;

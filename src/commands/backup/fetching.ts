@@ -10,7 +10,7 @@ import { assertAccessible, countsAsDamage } from '../../check/outcome.ts';
 import { type CheckOptions, verify } from '../../check/verify.ts';
 import type { EndpointOptions } from '../../client/with-client.ts';
 import { type Finding, ToolError } from '../../errors.ts';
-import { type BackupName } from '../../input/backup-name.ts';
+import { type BackupName } from '../../backups/name.ts';
 import type { Context } from '../../context.ts';
 import { EMPTY_STORE_REVISION } from '../../store/mvcc/newest-revision.ts';
 import { createFile, type NewFile, outputTo } from '../../store/new-file.ts';

@@ -1,59 +1,35 @@
-/** `backup ls`: lists the series of a destination from the names alone, so it needs no key and no download. */
-import { isDirectory } from '../../base/fs/directory.ts';
+/** `backup ls`: lists the series of a destination from the names and the sizes, so it needs no secret key. */
+import { judgeAges } from '../../backups/age.ts';
+import {
+  catalog,
+  describeSeries,
+  findNewestOfAll,
+  type ListedFile,
+  nameSeries,
+  type Series,
+} from '../../backups/catalog.ts';
+import type { Seal } from '../../backups/name.ts';
+import { planRetention, type RetentionRules } from '../../backups/retention.ts';
+import { describeAltered, listSeriesWarnings } from '../../backups/warnings.ts';
+import { extentChunks } from '../../base/fs/chunks.ts';
+import { openFile } from '../../base/fs/source.ts';
 import { plural } from '../../base/text/humanize.ts';
 import type { Context } from '../../context.ts';
 import { ToolError } from '../../errors.ts';
-import { formatId } from '../../format/ids.ts';
-import { CLOCK_SKEW_MS } from '../../input/backup-list.ts';
-import { type BackupMark, isUsable } from '../../input/backup-name.ts';
-import {
-  describeFall,
-  describeSeries,
-  describeSilentSeries,
-  groupBySeries,
-} from '../../input/backup-series.ts';
-import { childPath } from '../../input/folder-entry.ts';
-import { listFolder } from '../../input/folder.ts';
-import { assertNoOtherCloud, isS3Url } from '../../input/s3/url.ts';
+import { isS3Url } from '../../input/s3/url.ts';
 import type { RunOptions } from '../../ui/options.ts';
-import { type KeepReason, parseListing, planRetention, type RetentionRules } from './retention.ts';
+import { type ListedSeries, type ListedSeriesBackup, toListedSeries } from './listed-series.ts';
+import { listDestination, toListedFiles } from './listing.ts';
+import { computeSeal } from './seal.ts';
 
 /** The options of `backupLs`. The rules of retention remove nothing here. */
 export interface BackupLsOptions extends RunOptions, RetentionRules {
   /** List only the backups of this source. */
   source?: string | undefined;
-  /** Greatest age of the newest usable backup, in milliseconds. */
+  /** Greatest age of the newest usable backup of each cluster, in milliseconds. */
   maxAge?: number | undefined;
-}
-
-/** A file that `backup` has stored. */
-export interface ListedSeriesBackup {
-  /** Path or URL. */
-  path: string;
-  /** Time in its name. */
-  takenAt: string;
-  /** Revision of the backup. */
-  revision: number;
-  /** Number of live keys. */
-  keyCount: number;
-  /** Size of the file. Null if it cannot be examined. */
-  sizeBytes: number | null;
-  /** How its run ended. Only `verify` finds later damage. */
-  state: BackupMark;
-  /** The reasons why it stays. If there is none, the rules would prune it. */
-  keptFor: KeepReason[];
-}
-
-/** The backups of one cluster id from one source. */
-export interface ListedSeries {
-  /** Id of the cluster. */
-  clusterId: string;
-  /** The job that stored them. Null for the names of releases before 0.3.0. */
-  source: string | null;
-  /** The backups, the oldest first. */
-  backups: ListedSeriesBackup[];
-  /** The newest good or incomplete backup that is not dated in the future. */
-  newestBackup: ListedSeriesBackup | null;
+  /** Reads each backup, and compares it with the digest in its name. */
+  check?: boolean | undefined;
 }
 
 /** The result of `backupLs`. */
@@ -64,15 +40,19 @@ export interface BackupLsResult {
   checkedAt: string;
   /** The series, in the order of their first backups. */
   series: ListedSeries[];
-  /** The newest such backup of all series. */
+  /** The newest usable backup of all series. */
   newestBackup: ListedSeriesBackup | null;
   /** Number of entries that `backup` has not named. */
   otherCount: number;
+  /** Paths of the backups whose size or digest contradicts their name. */
+  alteredPaths: string[];
+  /** Paths of the backups that the option `check` could not compare, such as those of an earlier release. */
+  uncheckedPaths: string[];
   /** The option `maxAge`. */
   maxAgeMs: number | null;
-  /** Whether `newestBackup` is absent or older than that. */
+  /** Whether there is no usable backup within that age, of one cluster or at all. */
   tooOld: boolean;
-  /** Silent series, falls, failed runs and times in the future. */
+  /** Altered files, silent series, open falls, failed runs and times in the future. */
   warnings: string[];
 }
 
@@ -82,56 +62,71 @@ export async function backupLs(
   options: BackupLsOptions,
   context: Context,
 ): Promise<BackupLsResult> {
-  const { source, maxAge: maxAgeMs } = options;
-  assertNoOtherCloud(destination);
-  if (!isS3Url(destination) && !isDirectory(destination))
-    throw new ToolError('io.not-found', `there is no directory ${destination}`, {
-      hint: 'pass the destination of backup: a directory, or s3://BUCKET/PREFIX',
-    });
-  const entries = await listFolder(destination, context);
+  const { source, maxAge: maxAgeMs, check } = options;
+  const entries = await listDestination(destination, context);
+  const named = catalog(toListedFiles(destination, entries));
+  const selected = named.filter((series) => source === undefined || nameSeries(series) === source);
+  const all = check ? catalog(await readDigests(selected, context)) : selected;
   const nowMs = Date.now();
-  const latestMs = nowMs + CLOCK_SKEW_MS;
-  const named = parseListing(entries);
-  const selected = named.filter((backup) => source === undefined || backup.source === source);
-  const warnings: string[] = [];
-  const series = groupBySeries(selected).map((stored): ListedSeries => {
-    const { reasons, falls } = planRetention(stored, options, latestMs);
-    const backups = stored.map((backup) => ({
-      path: childPath(destination, backup.name),
-      takenAt: new Date(backup.timeMs).toISOString(),
-      revision: backup.revision,
-      keyCount: backup.keyCount,
-      sizeBytes: backup.sizeBytes ?? null,
-      state: backup.mark,
-      keptFor: reasons.get(backup)!,
-    }));
-    const past = stored.filter(({ timeMs }) => timeMs <= latestMs);
-    const [first, last] = [stored[0]!, past.at(-1)];
-    warnings.push(...falls.map((fall) => `${describeFall(fall)} after ${fall.before.name}`));
-    if (last && last.mark !== 'good')
-      warnings.push(`the last backup of ${describeSeries(last)} is ${last.mark}`);
-    if (past.length < stored.length) {
-      const count = plural(stored.length - past.length, 'backup');
-      warnings.push(`${describeSeries(first)} has ${count} with a time in the future: check the clocks`);
-    }
-    const newestBackup = backups[past.findLastIndex(isUsable)] ?? null;
-    return { clusterId: formatId(first.clusterId), source: first.source ?? null, backups, newestBackup };
-  });
-  const [newest = null] = series
-    .flatMap(({ newestBackup }) => newestBackup ?? [])
-    .sort((a, b) => Date.parse(b.takenAt) - Date.parse(a.takenAt));
-  if (maxAgeMs !== undefined) {
-    const usable = selected.filter(isUsable).map(({ name }) => name);
-    warnings.push(...describeSilentSeries(usable, { maxAgeMs, nowMs }));
-  }
+  const series = all.map((judged) => toListedSeries(judged, planRetention(judged, options, 'own')));
+  const listed = series.flatMap(({ backups }) => backups);
+  const altered = all.flatMap(({ backups }) => backups).filter(({ isAltered }) => isAltered);
+  const newest = findNewestOfAll(all);
+  const ages = judgeAges(all, { nowMs, maxAgeMs });
   return {
     destination,
     checkedAt: new Date(nowMs).toISOString(),
     series,
-    newestBackup: newest,
-    otherCount: entries.length - named.length,
+    newestBackup: listed.find(({ path }) => path === newest?.path) ?? null,
+    otherCount: entries.length - named.flatMap(({ backups }) => backups).length,
+    alteredPaths: altered.map(({ path }) => path),
+    uncheckedPaths: check ? listed.flatMap(({ path, compared }) => (compared === 'digest' ? [] : path)) : [],
     maxAgeMs: maxAgeMs ?? null,
-    tooOld: maxAgeMs !== undefined && (!newest || nowMs - Date.parse(newest.takenAt) > maxAgeMs),
-    warnings,
+    tooOld: ages.isTooOld || (maxAgeMs !== undefined && !newest),
+    warnings: [
+      ...altered.map(describeAltered),
+      ...listSeriesWarnings(all),
+      ...all.flatMap(describeRuns),
+      ...ages.warnings,
+    ],
   };
+}
+
+/** Reads each backup that has a digest. One that a job has pruned meanwhile is left out. */
+async function readDigests(all: readonly Series[], context: Context): Promise<ListedFile[]> {
+  const backups = all.flatMap((series) => series.backups);
+  context.expectPhases?.(backups.length);
+  const files: ListedFile[] = [];
+  for (const { path, sizeBytes, seal } of backups) {
+    try {
+      files.push(seal ? { path, ...(await readSeal(path, context)) } : { path, sizeBytes });
+    } catch (error) {
+      const isGone = error instanceof ToolError && error.code === 'io.not-found' && sizeBytes !== undefined;
+      if (!isGone) throw error;
+    }
+  }
+  return files;
+}
+
+async function readSeal(path: string, context: Context): Promise<Seal> {
+  if (isS3Url(path))
+    return await computeSeal((await import('../../input/s3/read.ts')).readObject(path, context));
+  using file = openFile(path);
+  return await computeSeal(
+    extentChunks(file, { signal: context.signal, progress: context.progress?.('checking') }),
+  );
+}
+
+/** Returns the warnings on a last run that has failed, and on wrong clocks. */
+function describeRuns(series: Series): string[] {
+  const { backups, past } = series;
+  const last = past.at(-1);
+  const warnings: string[] = [];
+  if (last && last.mark !== 'good' && !last.isAltered)
+    warnings.push(`the last backup of ${describeSeries(series)} is ${last.mark}`);
+  if (past.length < backups.length) {
+    const count = plural(backups.length - past.length, 'backup');
+    warnings.push(`${describeSeries(series)} has ${count} with a time in the future: check the clocks`);
+  }
+  return warnings;
 }

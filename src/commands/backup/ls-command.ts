@@ -1,6 +1,9 @@
 /** The `backup ls` command. */
+import { plural } from '../../base/text/humanize.ts';
+import { argument, sh } from '../../base/text/shell.ts';
+import { step } from '../../base/text/step.ts';
 import { timeText } from '../../base/text/time.ts';
-import { ToolError } from '../../errors.ts';
+import { CorruptError, ToolError } from '../../errors.ts';
 import type { CommandCall } from '../../ui/command.ts';
 import { type Flags, flagText } from '../../ui/flags.ts';
 import { type CommandSteps, defineOperation } from '../../ui/operation.ts';
@@ -15,6 +18,7 @@ import { RETENTION_FLAGS } from './retention-flags.ts';
 const FLAGS = {
   ...RETENTION_FLAGS,
   source: { kind: 'text', text: 'List only the backups of this source' },
+  check: { kind: 'boolean', text: 'Read each backup, and compare it with the digest in its name' },
   'max-age': SHARED_FLAGS['max-age'],
   'write-out': { ...METRICS_FLAGS['write-out'], isCommandOnly: true },
   output: { ...METRICS_FLAGS.output, isCommandOnly: true },
@@ -22,11 +26,11 @@ const FLAGS = {
 
 export const backupLsCommand = defineOperation({
   name: 'backup ls',
-  summary: 'List the backups in a directory or a bucket, without a key or a download',
+  summary: 'List the backups in a directory or a bucket, and check them without a key',
   detail: [
-    'Shows each series, which is one cluster id and one source, with the time, revision, key count and size of its backups. It reads only the names; verify reads the content.',
-    'With a --keep flag, it shows why each backup stays, or that the rules would prune it. It removes nothing. The next run of backup also counts its own backup.',
-    'With --max-age, it exits with 1 if the newest usable backup of all series is older, and warns of each other series that is.',
+    'Shows each series, which is the backups of one source, with their time, revision, key count and size. It exits with 3 if a file has another size than its name says. With --check, it also compares the digest. Only verify reads the content.',
+    'With a --keep flag, it shows why each backup stays, or that a run with these flags would prune it. It removes nothing. The next run also counts its own backup.',
+    'With --max-age, it exits with 1 if the newest usable backup of a series is older. If another series has a recent backup of that cluster, it only warns.',
   ],
   operands: { usage: '<destination>', min: 1, max: 1, isNotInput: true, upstream: 'own' },
   flags: FLAGS,
@@ -46,14 +50,14 @@ export const backupLsCommand = defineOperation({
   run,
 });
 
-/** Lists the backups that `backup` has stored in a directory or at an `s3://` prefix. An old one is no error, so check `tooOld`. Throws `io.` and `s3.` errors. */
+/** Lists the backups that `backup` has stored in a directory or at an `s3://` prefix. An old or damaged one is no error, so check `tooOld`, `alteredPaths` and `uncheckedPaths`. Throws `io.` and `s3.` errors. */
 export const backupLs = backupLsCommand.call;
 
 async function run(
   call: CommandCall<typeof FLAGS>,
   { perform, print }: CommandSteps<BackupLsOptions, BackupLsResult>,
 ): Promise<void> {
-  const { 'max-age': maxAgeMs, source, 'write-out': format } = call.flags;
+  const { 'max-age': maxAgeMs, 'write-out': format } = call.flags;
   const result = await runWithMetrics<BackupLsResult>(call, {
     inputs: [],
     async run() {
@@ -65,13 +69,36 @@ async function run(
     gauges: (listed) => listGauges(listed, maxAgeMs),
     failureGauges: () => listGauges(undefined, maxAgeMs),
   });
-  if (!result.tooOld) return;
-  const { destination, newestBackup: newest } = result;
-  const ofSource = source === undefined ? '' : ` from source ${source}`;
-  const message = newest
-    ? `the newest backup${ofSource} in ${destination}, of ${timeText(newest.takenAt)}, is older than ${flagText('max-age')} ${call.given.get('max-age')}`
-    : `${destination} has no usable backup${ofSource}`;
-  throw new ToolError('backup.too-old', message, {
-    hint: 'read the log of the job that runs etcdkit backup',
-  });
+  const failure = findFailure(result, call);
+  if (failure) throw failure;
+}
+
+function findFailure(result: BackupLsResult, call: CommandCall<typeof FLAGS>): ToolError | undefined {
+  const { destination, alteredPaths, uncheckedPaths, tooOld } = result;
+  const hint = step('to check their content', sh`etcdkit verify ${argument(destination)} --summary`);
+  if (alteredPaths.length > 0) {
+    const message = `${destination} has ${plural(alteredPaths.length, 'backup')} that changed after being stored`;
+    return new CorruptError('backup.altered', message, {
+      hint: 'fetch such a file again from another copy, or delete it',
+    });
+  }
+  if (tooOld)
+    return new ToolError('backup.too-old', describeAge(result, call), {
+      hint: 'read the log of the job that runs etcdkit backup',
+    });
+  if (uncheckedPaths.length === 0) return undefined;
+  const message = `not checked: ${plural(uncheckedPaths.length, 'backup')} of an earlier release, without a digest in the name`;
+  return new ToolError('backup.unchecked', message, { hint });
+}
+
+function describeAge(
+  { destination, series }: BackupLsResult,
+  { flags, given }: CommandCall<typeof FLAGS>,
+): string {
+  const limit = `${flagText('max-age')} ${given.get('max-age')}`;
+  if (series.length > 1) return `a series in ${destination} has no usable backup within ${limit}`;
+  const ofSource = flags.source === undefined ? '' : ` from source ${flags.source}`;
+  const newest = series[0]?.newestBackup;
+  if (!newest) return `${destination} has no usable backup${ofSource}`;
+  return `the newest backup${ofSource} in ${destination}, of ${timeText(newest.takenAt)}, is older than ${limit}`;
 }

@@ -3,13 +3,14 @@ import { basename } from 'node:path';
 import { escapeControls } from '../../base/text/go-text.ts';
 import { humanizeBytes, plural } from '../../base/text/humanize.ts';
 import { argument, sh } from '../../base/text/shell.ts';
-import { BACKUP_MARKS } from '../../input/backup-name.ts';
+import { BACKUP_MARKS } from '../../backups/name.ts';
 import { checkGauge } from '../../ui/print/check-gauges.ts';
 import { type Gauge, type GaugeSample, toSeconds } from '../../ui/print/metrics.ts';
 import { inColumns, stepLines } from '../../ui/print/text.ts';
 import { type ReportEntry, toRow } from '../../ui/report-entry.ts';
-import type { BackupLsResult, ListedSeries, ListedSeriesBackup } from './list.ts';
-import type { KeepReason } from './retention.ts';
+import type { BackupLsResult } from './list.ts';
+import type { ListedSeries, ListedSeriesBackup } from './listed-series.ts';
+import type { KeepReason } from '../../backups/retention.ts';
 
 const REASON_TEXTS: Record<KeepReason, string> = {
   newest: 'newest',
@@ -19,9 +20,12 @@ const REASON_TEXTS: Record<KeepReason, string> = {
   monthly: 'monthly',
   'included-files': 'has the included files',
   fall: 'revision or key count fell',
-  'first-marked': 'oldest in this state',
+  'last-of-cluster': 'last of its cluster id',
+  'other-cluster': 'two clusters may share the source',
+  'first-marked': 'first of the failed runs',
   'newest-is-marked': 'the last run failed',
   future: 'dated in the future',
+  'other-rules': 'stored under other rules',
   'no-source': 'of an earlier release',
   'no-rule': 'no rule',
 };
@@ -48,7 +52,7 @@ export function listText(result: BackupLsResult, { showsRetention, source }: Lis
   return blocks.join('\n');
 }
 
-function seriesText({ clusterId, source, backups }: ListedSeries, showsRetention: boolean): string {
+export function seriesText({ clusterId, source, backups }: ListedSeries, showsRetention: boolean): string {
   const totalBytes = backups.reduce((sum, { sizeBytes }) => sum + (sizeBytes ?? 0), 0);
   const expiredCount = backups.filter(({ keptFor }) => keptFor.length === 0).length;
   const title = `cluster ${clusterId} from ${source ?? 'an earlier release'}`;
@@ -70,15 +74,17 @@ function seriesText({ clusterId, source, backups }: ListedSeries, showsRetention
 }
 
 function retentionText({ keptFor }: ListedSeriesBackup): string {
-  if (keptFor.length === 0) return 'PRUNE: no rule keeps it';
+  if (keptFor.length === 0) return 'PRUNE';
   return `keep: ${keptFor.map((reason) => REASON_TEXTS[reason]).join(', ')}`;
 }
 
 /** Returns one row for each backup. */
 export const listEntries = ({ series }: BackupLsResult): ReportEntry[] =>
-  series.flatMap(({ clusterId, source, backups }) =>
-    backups.map((backup) => toRow({ clusterId, source, ...backup })),
-  );
+  series.flatMap(({ source, backups }) => backups.map((backup) => toRow({ source, ...backup })));
+
+function hasPassed({ newestBackup, tooOld, alteredPaths, uncheckedPaths }: BackupLsResult): boolean {
+  return newestBackup !== null && !tooOld && alteredPaths.length + uncheckedPaths.length === 0;
+}
 
 /** `result` is undefined if the destination cannot be listed. The label `check` keeps the samples apart from those of `verify`. */
 export function listGauges(result: BackupLsResult | undefined, maxAgeMs: number | undefined): Gauge[] {
@@ -98,13 +104,13 @@ export function listGauges(result: BackupLsResult | undefined, maxAgeMs: number 
     checkGauge('etcdkit_backup_newest_good_revision', sample(newest?.revision)),
     [
       'etcdkit_backup_series_newest_timestamp_seconds',
-      'Time of the newest good backup of each cluster and source, or 0.',
+      'Time of the newest good backup of each series, or 0.',
       series.flatMap(({ clusterId: cluster, source, newestBackup: own }) =>
         source === null ? [] : sample(toSeconds(own?.takenAt ?? null), { cluster, source }),
       ),
     ],
     checkGauge('etcdkit_backup_max_age_seconds', sample(maxAgeMs && maxAgeMs / 1000)),
-    checkGauge('etcdkit_backup_check_success', sample(Boolean(newest) && !result?.tooOld)),
+    checkGauge('etcdkit_backup_check_success', sample(result !== undefined && hasPassed(result))),
     checkGauge('etcdkit_backup_check_timestamp_seconds', sample(Math.floor(Date.now() / 1000))),
   ];
 }

@@ -1,13 +1,17 @@
 /** The text and the metrics of `backup`. */
 import { escapeControls } from '../../base/text/go-text.ts';
 import { humanizeBytes, plural } from '../../base/text/humanize.ts';
-import { option, sh } from '../../base/text/shell.ts';
+import { option, sh, type ShellText } from '../../base/text/shell.ts';
 import { describeNeeds } from '../../check/kube-needs.ts';
 import type { Gauge } from '../../ui/print/metrics.ts';
 import { labeledLine, stepLines } from '../../ui/print/text.ts';
 import type { BackupResult } from './backup.ts';
 
-export function backupText(result: BackupResult): string {
+export const oldVersionsLine = (): string =>
+  labeledLine('versions', 'old versions stay until a lifecycle rule of the bucket expires them');
+
+/** `prune` is the command that applies the rules of this run to all backups of its source. */
+export function backupText(result: BackupResult, prune: ShellText): string {
   const { output, endpoint, revision, keyCount, sizeBytes, prunedPaths, keptCount } = result;
   const content = `revision ${revision}, ${plural(keyCount, 'key')}, ${humanizeBytes(sizeBytes)}`;
   const needs = describeNeeds(result.kubernetes);
@@ -18,12 +22,17 @@ export function backupText(result: BackupResult): string {
     result.includedCount > 0 ? labeledLine('included', plural(result.includedCount, 'file')) : '',
     needs ? labeledLine('needs', needs) : '',
     ...prunedPaths.map((path) => labeledLine('removed', path)),
-    result.hasOldVersions
-      ? labeledLine('versions', 'old versions stay until a lifecycle rule of the bucket expires them')
-      : '',
+    result.hasOldVersions ? oldVersionsLine() : '',
     labeledLine('kept', `${plural(keptCount, 'backup')} from source ${result.source}`),
+    otherRulesLines(result, prune),
     missingPathsLines(result),
   ].join('');
+}
+
+function otherRulesLines({ otherRulesCount }: BackupResult, prune: ShellText): string {
+  if (otherRulesCount === 0) return '';
+  const count = plural(otherRulesCount, 'backup');
+  return stepLines(`Not pruned: ${count} with other rules or none. To apply these rules to all`, prune);
 }
 
 function missingPathsLines({ missingPaths, output }: BackupResult): string {

@@ -3,13 +3,12 @@ import { createHash } from 'node:crypto';
 import { hostname } from 'node:os';
 import type { HealthyMember } from '../../client/member-choice.ts';
 import type { EndpointOptions } from '../../client/with-client.ts';
-import { formatId } from '../../format/ids.ts';
 import { isLoopbackUrl } from '../../format/urls.ts';
-import { isUsable } from '../../input/backup-name.ts';
-import { groupBySeries } from '../../input/backup-series.ts';
+import { findNewestOfAll, type Series } from '../../backups/catalog.ts';
+import { isFall } from '../../backups/falls.ts';
+import { formatId } from '../../format/ids.ts';
 import { flagText } from '../../ui/flags.ts';
 import { parseEndpoint } from '../../client/endpoint.ts';
-import type { StoredBackup } from './retention.ts';
 
 const HASH_DIGITS = 8;
 /** Number of sources with a single backup from which a job is taken to change its source. */
@@ -33,22 +32,21 @@ export function deriveSource(
   return createHash('sha256').update(parts.join('\n')).digest('hex').slice(0, HASH_DIGITS);
 }
 
-/** Returns the warnings for the first backup of a series. `others` are the other backups, in order of time. */
-export function warnOfNewSeries(added: StoredBackup, others: readonly StoredBackup[]): string[] {
-  const ofCluster = others.filter(({ clusterId }) => clusterId === added.clusterId);
-  if (ofCluster.some(({ source }) => source === added.source)) return [];
-  if (ofCluster.length === 0 && others.length > 0)
-    return [`the other backups here are not of cluster ${formatId(added.clusterId)}: it may be new or wiped`];
+/** Returns the warnings for the first backup of a source. `all` includes its series. */
+export function warnOfNewSeries(series: Series, all: readonly Series[]): string[] {
+  const { backups, clusterId, rivals } = series;
+  if (backups.length > 1 || rivals.length > 0 || all.length === 1) return [];
+  const ofCluster = all.filter((other) => other !== series && other.clusterId === clusterId);
+  if (ofCluster.length === 0)
+    return [`the other backups here are not of cluster ${formatId(clusterId)}: it may be new or wiped`];
   const warnings: string[] = [];
-  const singles = groupBySeries([...ofCluster, added]).filter(([first, second]) => first!.source && !second);
+  const singles = [series, ...ofCluster].filter((other) => other.source && other.backups.length === 1);
   if (singles.length >= SINGLE_SOURCES_MIN)
     warnings.push(
       `${singles.length} sources of this cluster have only one backup each, and no run prunes another source: if they are one job, give it ${flagText('source')} NAME`,
     );
-  const previous = ofCluster.findLast((backup) => isUsable(backup) && backup.timeMs <= added.timeMs);
-  if (previous && previous.revision > added.revision)
-    warnings.push(
-      `${previous.name} has a higher revision: it is of another cluster with this id, or data is lost`,
-    );
+  const before = findNewestOfAll(ofCluster);
+  if (before && isFall({ before, after: backups[0]! }))
+    warnings.push(`${before.path} has more data: it is of another cluster with this id, or data is lost`);
   return warnings;
 }

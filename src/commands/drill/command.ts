@@ -24,6 +24,7 @@ const FLAGS = {
   'max-age': SHARED_FLAGS['max-age'],
   'start-timeout': { kind: 'duration', default: '10m', text: 'Wait this long for the server to answer' },
   exclude: SHARED_FLAGS.exclude,
+  source: { kind: 'text', text: 'Use only the backups of this source in a folder' },
   'encryption-config': {
     ...SHARED_FLAGS['encryption-config'],
     text: 'Fail unless this file of the API server decrypts every live object',
@@ -41,7 +42,7 @@ export const drillCommand = defineOperation({
   summary: 'Restore a backup, start a server on it, and read every key',
   detail: [
     'Restores the input as one member, without a revision bump and with authentication off. Starts a server on it, reads every key through the API, and compares their hash with that of the stored keys. Prints a record: the time, the host, the SHA-256 of the backup, the version of the server, and the time that the recovery took.',
-    'Of a folder of backups, the newest is used. The member is written to TMPDIR and removed, unless -o is given. The input is not changed.',
+    'Of a folder of backups, the newest is used. If the folder has several series, select one with --source. After a loss of data, name a backup. The member is written to TMPDIR and removed, unless -o is given. The input is not changed.',
     'With -w prometheus, -o names the file of metrics instead, which a failed drill replaces too. A backup that exceeds --max-age is still tried, and the exit code is 1.',
     'The server listens only on sockets in a private directory in TMPDIR, which is also its working directory.',
   ],

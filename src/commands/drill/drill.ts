@@ -5,32 +5,22 @@
  */
 import { statSync } from 'node:fs';
 import { hostname } from 'node:os';
-import { basename, join, resolve } from 'node:path';
+import { join, resolve } from 'node:path';
 import { onDispose } from '../../base/closing.ts';
 import { plural } from '../../base/text/humanize.ts';
 import { ownCommand } from '../../base/work/program.ts';
 import { findIncludedKeys, type LabeledKeyring, readKeyring } from '../../check/keyring-file.ts';
 import { describeUnusableKeys, type KubeNeeds, OLD_KEYS_HINT } from '../../check/kube-needs.ts';
 import { countsAsDamage } from '../../check/outcome.ts';
-import { describeIncomplete, listSilentSeries } from '../../check/series-warnings.ts';
 import { verify } from '../../check/verify.ts';
 import { withClient } from '../../client/with-client.ts';
 import { CorruptError, ToolError, UsageError } from '../../errors.ts';
 import { alarmName } from '../../format/proto/rpcpb.ts';
-import {
-  type ListedBackup,
-  EXCLUDED,
-  listBackups,
-  findNewestBackup,
-  noBackupError,
-  findPostdatedBackup,
-} from '../../input/backup-list.ts';
 import type { Context } from '../../context.ts';
-import { isNamedAsText } from '../../input/layouts.ts';
 import type { IncludedFiles } from '../../input/included-files.ts';
 import { ScratchDirectory } from '../../input/scratch-directory.ts';
 import { memberDatabasePath } from '../../datadir/paths.ts';
-import { judgeAge } from './age.ts';
+import { chooseBackup, type DrillChoiceOptions, judgeAge } from './choice.ts';
 import { BackupDigest } from './backup-digest.ts';
 import { hashServedKeys, hashStoredKeys } from './key-hash.ts';
 import { CLIENT_URL, makeDrillSocket, PEER_URL, startDrillServer } from './server.ts';
@@ -56,6 +46,7 @@ const QUOTA_BYTES_MIN = 2 * 2 ** 30;
 /** The options of `drill`. */
 export interface DrillOptions
   extends
+    DrillChoiceOptions,
     RunOptions,
     Pick<
       RestoreOptions,
@@ -71,8 +62,6 @@ export interface DrillOptions
   encryptionConfig?: string | undefined;
   /** Maximum age of the backup, in milliseconds. */
   maxAge?: number | undefined;
-  /** Globs of the files to skip in a folder of backups. */
-  exclude?: readonly string[] | undefined;
 }
 
 /** The result of `drill`. */
@@ -256,36 +245,4 @@ async function decryptObjects(
 async function timed<T>(run: () => Promise<T>): Promise<[result: T, tookMs: number]> {
   const began = performance.now();
   return [await run(), Math.round(performance.now() - began)];
-}
-
-/** Returns the newest backup of a folder, because a recovery would use that one. */
-async function chooseBackup(operand: string, options: DrillOptions, context: Context): Promise<ListedBackup> {
-  const list = await listBackups(operand, { exclude: options.exclude }, context);
-  if (list.error) throw list.error;
-  const postdated = findPostdatedBackup(list);
-  if (postdated)
-    throw new ToolError(
-      'kind.several',
-      `cannot tell the newest backup: ${postdated.path} has a time in the future`,
-      {
-        hint: 'name one backup, and check the clock of the host that wrote this one',
-      },
-    );
-  const newest = list.isFolder ? (findNewestBackup(list) ?? list.backups.at(-1)) : undefined;
-  if (newest && list.backups.length > 1)
-    context.notice?.(
-      `${operand}: using the newest of ${list.backups.length} backups, ${newest.path}`,
-      'routine',
-    );
-  if (list.isFolder && !newest) throw noBackupError(list);
-  for (const { path, reason, isKnown } of list.skipped)
-    if (reason === EXCLUDED || (!isKnown && !isNamedAsText(basename(path))))
-      context.notice?.(`${path} is skipped: ${reason}`);
-  const doubts = [
-    list.doubt ?? [],
-    describeIncomplete(newest?.path ?? operand),
-    listSilentSeries([list], options.maxAge),
-  ];
-  for (const doubt of doubts.flat()) context.notice?.(`Warning: ${doubt}`);
-  return newest ?? { ...list.backups[0], path: operand };
 }

@@ -6,7 +6,7 @@ import { mkdirSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isThere } from '../../base/fs/directory.ts';
 import { lockExclusive } from '../../base/fs/lock.ts';
-import { RefusedError, ToolError, UsageError } from '../../errors.ts';
+import { RefusedError, ToolError } from '../../errors.ts';
 import { findUntrustedPath } from '../../host/access.ts';
 import { findKubectl, listApiServers, probeApiServer, restartApiServer } from '../../host/api-server.ts';
 import type { StopRecord } from '../../host/doctor/facts.ts';
@@ -33,6 +33,7 @@ import type { ExamineOptions } from '../../host/options.ts';
 import { apiServerOf, parkedPathOf, POD_MANIFEST_NAME } from '../../host/readers/static-pod.ts';
 import { holdService, runServiceCommands, startCommands } from '../../host/service.ts';
 import { listOtherManifests, RESTART_RUNNING_KUBELET } from '../../host/services/pod.ts';
+import { confirmPlan } from '../../ui/confirm.ts';
 import { type Context, showWait } from '../../context.ts';
 import { type DiagnosisOptions, findDiagnosedHost, readDiagnosisOptions } from '../../host/doctor/examine.ts';
 import { STOP_VERSION } from '../../host/doctor/gather/stop.ts';
@@ -94,17 +95,6 @@ export async function lockOutOthers(directory: string): Promise<Disposable> {
   }
 }
 
-/** Throws `usage` if there is no way to confirm the plan, and `declined` unless the callback returns true. */
-async function confirm<Plan>(plan: Plan, { onConfirm }: MemberChangeOptions<Plan>): Promise<void> {
-  if (!onConfirm)
-    throw new UsageError('usage', 'nothing was changed: the plan is not confirmed', {
-      hint: 'pass the option yes or onConfirm',
-    });
-  // A caller in JavaScript may return an answer such as 'no'.
-  const answer: unknown = await onConfirm(plan);
-  if (answer !== true) throw new RefusedError('declined', 'nothing was changed');
-}
-
 /** Locks, plans, asks and runs. Returns the plan if there is nothing to run. */
 export async function carryOut<Plan extends { steps: readonly MemberStep[] }>(
   operation: MemberOperation<Plan>,
@@ -117,7 +107,7 @@ export async function carryOut<Plan extends { steps: readonly MemberStep[] }>(
   if (plan.steps.length === 0 || dryRun) return { ...plan, dryRun, changed: false };
   options.onPlan?.(plan);
   if (!options.yes) {
-    await confirm(plan, options);
+    await confirmPlan(plan, options);
     // The cluster can have changed while the operator read the plan.
     const current = await operation.plan();
     if (current.steps.length === 0) return { ...current, dryRun, changed: false };

@@ -1,7 +1,7 @@
 /** The flags and the dialogue of the commands that change the member of this host. */
 import { GATHER_FLAGS } from '../../host/flags.ts';
 import type { CommandCall } from '../../ui/command.ts';
-import { askToContinue } from './confirm.ts';
+import { askToContinue } from '../../ui/confirm.ts';
 import type { Flags } from '../../ui/flags.ts';
 import { writeError } from '../../ui/output.ts';
 import { wrapped } from '../../ui/print/text.ts';

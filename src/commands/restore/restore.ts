@@ -2,6 +2,7 @@
  * `snapshot restore`: creates the member directories of a new cluster from a backup. The input is checked while it is
  * read. This file selects the way by the host and the input. A failed run leaves nothing.
  */
+import { isDirectory } from '../../base/fs/directory.ts';
 import { inheritedOwner } from '../../base/fs/ownership.ts';
 import { showBytes } from '../../base/bytes/order.ts';
 import { plural } from '../../base/text/humanize.ts';
@@ -13,6 +14,7 @@ import { ALARM_TYPE } from '../../format/proto/rpcpb.ts';
 import type { Context } from '../../context.ts';
 import { openDamagedInput } from '../../input/damaged-input.ts';
 import { type OpenedInput, openInput, sharingInputs } from '../../input/input.ts';
+import { isS3Url } from '../../input/s3/url.ts';
 import { memberAround } from '../../datadir/locate.ts';
 import { describePeers } from '../../datadir/membership.ts';
 import { recognise } from '../../datadir/paths.ts';
@@ -48,11 +50,21 @@ export async function restore(
   const ignoresHost = request.isCompatible || request.isTrial;
   assertPointFor(options);
   await using sharing = sharingInputs(context);
-  const [input, base] = request.until ? await chooseSources(path, request, sharing) : [path];
+  const [input, base] = request.until
+    ? await chooseSources(path, request, sharing)
+    : [await chooseBackup(path, request, sharing)];
   const result = await (ignoresHost ? restoreSnapshot : restoreOnHost)(input, { ...request, base }, sharing);
   // The command prints the result of a dry run before it fails for lack of space.
   if (!fromCommand) assertSpace(result.space);
   return result;
+}
+
+/** Returns the newest backup if the path is a folder of backups, and otherwise the path. Throws `backup.choice`. */
+async function chooseBackup(path: string, request: RestoreRequest, context: Context): Promise<string> {
+  const mayBeFolder = isS3Url(path) || isDirectory(path);
+  if (!mayBeFolder || request.isCompatible || request.isTrial) return path;
+  const { takeNewestBackup } = await import('../../input/newest-backup.ts');
+  return (await takeNewestBackup(path, 'restore', context)) ?? path;
 }
 
 async function chooseSources(

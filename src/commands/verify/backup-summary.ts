@@ -1,21 +1,18 @@
-/** Judges a series of verified backups: their states, the age of the newest one, and whether its revision advanced. */
+/** Judges verified backups together: their states, the age of the newest one, and whether its revision advanced. */
 import { basename } from 'node:path';
+import { findBackupTimeMs, findDataTimeMs, isTooOld, judgeAges } from '../../backups/age.ts';
+import { CLOCK_SKEW_MS, type Series } from '../../backups/catalog.ts';
+import { isFall } from '../../backups/falls.ts';
+import { nameWithoutTime, parseGardenerName, timeInName, zoneUncertaintyMs } from '../../backups/layouts.ts';
+import { parseBackupName } from '../../backups/name.ts';
+import { inOrderOfTime } from '../../backups/order.ts';
+import { describeShortfall, listSeriesWarnings } from '../../backups/warnings.ts';
 import { timeText } from '../../base/text/time.ts';
-import { findBackupTimeMs, findDataTimeMs } from '../../check/backup-age.ts';
 import type { KubeNeeds } from '../../check/kube-needs.ts';
 import { worstOutcome } from '../../check/outcome.ts';
 import type { VerifyReport } from '../../check/report.ts';
-import { describeIncomplete } from '../../check/series-warnings.ts';
-import {
-  inOrderOfTime,
-  CLOCK_SKEW_MS,
-  type ListedBackup,
-  type SkippedFile,
-} from '../../input/backup-list.ts';
-import { nameWithoutTime, parseGardenerName, timeInName, zoneUncertaintyMs } from '../../input/layouts.ts';
+import type { ListedBackup, SkippedFile } from '../../input/backup-list.ts';
 import { statInput } from '../../input/operand.ts';
-import { parseBackupName } from '../../input/backup-name.ts';
-import { areOfTwoSources, describeSeries } from '../../input/backup-series.ts';
 import { BACKUP_STATES, type BackupState } from './states.ts';
 
 export interface CheckedBackup {
@@ -38,11 +35,11 @@ export interface BackupSummary {
   /** Sorted by state, then from newest to oldest. */
   backups: CheckedBackup[];
   skipped: readonly SkippedFile[];
-  /** The signs in the names that the newest backup is not the best one, as after a wipe or a restore. */
+  /** Warnings from the names, such as an open fall or a silent series. */
   doubts: readonly string[];
   newest: CheckedBackup | undefined;
   newestGood: CheckedBackup | undefined;
-  /** The good backup before `newestGood`, of its own series if that has one, except those that other hosts took at the same time. */
+  /** The good backup before `newestGood`, of its own series if it has one, except those that other hosts took at the same time. */
   previousGood: CheckedBackup | undefined;
   /** Undefined unless two good backups have a known revision. */
   hasAdvanced: boolean | undefined;
@@ -67,7 +64,7 @@ export function checkedBackup(report: VerifyReport, listed?: ListedBackup): Chec
   return {
     path,
     state,
-    modifiedMs: findBackupTimeMs({ path, modifiedMs }),
+    modifiedMs: findBackupTimeMs({ path, modifiedMs }, Date.now()),
     sizeBytes,
     identity: stat ? `${stat.dev} ${stat.ino}` : path,
     revision: state === 'good' ? facts.revision : undefined,
@@ -87,12 +84,14 @@ interface SummaryOptions {
   nowMs: number;
   maxAgeMs?: number | undefined;
   skipped?: readonly SkippedFile[];
+  /** The series of all listed files, including those that were not read. */
+  series?: readonly Series[];
   doubts?: readonly string[];
 }
 
 /** Summarizes the backups of one cluster. The verdict is never `good` without a good backup. */
 export function summarizeBackups(checked: readonly CheckedBackup[], options: SummaryOptions): BackupSummary {
-  const { nowMs, maxAgeMs, skipped = [], doubts = [] } = options;
+  const { nowMs, maxAgeMs, skipped = [], series = [], doubts = [] } = options;
   // If two files have the same time, the later name counts as newer.
   const byTime = inOrderOfTime(checked, nowMs).toReversed();
   const isPostdated = ({ modifiedMs = 0 }: CheckedBackup): boolean => modifiedMs > nowMs + CLOCK_SKEW_MS;
@@ -103,18 +102,23 @@ export function summarizeBackups(checked: readonly CheckedBackup[], options: Sum
   const comparable = older.filter(
     ({ identity, path }) => identity !== newestGood!.identity && !isOfSameRound(path, newestGood!.path),
   );
-  const previousGood = comparable.find(({ path }) => isOfSameSeries(path, newestGood!.path)) ?? comparable[0];
+  const own = series.find(({ backups }) => backups.some(({ path }) => path === newestGood?.path));
+  const previousGood = comparable.find(
+    ({ path }) => !own || own.backups.some((stored) => stored.path === path),
+  );
   const inState = (wanted: BackupState): CheckedBackup[] => byTime.filter(({ state }) => state === wanted);
   const backups = BACKUP_STATES.flatMap(inState);
   const newestMs = findDataTimeMs(newest?.modifiedMs ?? -Infinity, newest?.kubernetes);
-  const isTooOld = maxAgeMs !== undefined && nowMs - newestMs > maxAgeMs;
+  const ages = judgeAges(series, { nowMs, maxAgeMs });
+  // The newest file may be one that `backup` has not named.
+  const isOld = isTooOld(newestMs, { nowMs, maxAgeMs }) || ages.isTooOld;
   const worst = backups[0]?.state ?? 'missing';
   return {
-    verdict: worst === 'good' && isTooOld ? 'too-old' : worst,
+    verdict: worst === 'good' && isOld ? 'too-old' : worst,
     checkedMs: nowMs,
     backups,
     skipped,
-    doubts,
+    doubts: [...listSeriesWarnings(series), ...doubts, ...ages.warnings],
     newest,
     newestGood,
     previousGood,
@@ -123,20 +127,14 @@ export function summarizeBackups(checked: readonly CheckedBackup[], options: Sum
         ? undefined
         : newestGood.revision > previousGood.revision,
     maxAgeMs,
-    isTooOld,
+    isTooOld: isOld,
     isOldByName:
-      !isTooOld &&
+      !isOld &&
       newest?.state !== 'missing' &&
       nowMs - timeInName(newest?.path ?? '', nowMs) >
         (maxAgeMs ?? Infinity) + zoneUncertaintyMs(newest?.path ?? ''),
     postdated,
   };
-}
-
-/** Returns whether one job of `backup` has named both files. */
-function isOfSameSeries(a: string, b: string): boolean {
-  const [first, second] = [a, b].map((path) => parseBackupName(basename(path)));
-  return first !== undefined && second !== undefined && describeSeries(first) === describeSeries(second);
 }
 
 /** Returns whether two hosts took these backups on one schedule. Their revisions can then be in any order. */
@@ -153,22 +151,24 @@ export function listWarnings(summary: BackupSummary): string[] {
     ({ path, modifiedMs }) =>
       `the time of ${path}, ${timeText(modifiedMs!)}, is in the future and is ignored`,
   );
-  if (newestGood) warnings.push(...describeIncomplete(newestGood.path));
+  if (newestGood) warnings.push(...describeShortfall(newestGood.path));
   if (isOldByName)
     warnings.push(
       `by the date in its name, ${newest!.path} is too old; it may be a new copy of an old backup`,
     );
-  if (hasAdvanced !== false || !newestGood || !previousGood) return [...warnings, ...doubts];
-  const hasFallen = newestGood.revision! < previousGood.revision!;
-  const [newer, older] = [newestGood, previousGood].map(({ path }) => parseBackupName(basename(path)));
-  const mayBeTwoClusters = newer && older && areOfTwoSources(newer, older);
-  const fall = mayBeTwoClusters
-    ? 'is lower than that of another source, as in another cluster or after a wipe'
-    : 'fell, as after a wipe or a restore';
-  const change = hasFallen ? fall : 'did not advance';
+  if (hasAdvanced === false) warnings.push(...describeStandstill(newestGood!, previousGood!));
+  return [...warnings, ...doubts];
+}
+
+/** The catalog reports the falls between the backups that `backup` has named. Other names have no revision. */
+function describeStandstill(newest: CheckedBackup, previous: CheckedBackup): string[] {
+  const hasFallen = isFall({
+    before: { revision: previous.revision! },
+    after: { revision: newest.revision! },
+  });
+  if (hasFallen && [newest, previous].every(({ path }) => parseBackupName(basename(path)))) return [];
+  const change = hasFallen ? 'fell, as after a wipe or a restore' : 'did not advance';
   return [
-    ...warnings,
-    `the revision ${change}: ${newestGood.path} has ${newestGood.revision}, and the previous backup ${previousGood.path} has ${previousGood.revision}`,
-    ...(hasFallen ? [] : doubts),
+    `the revision ${change}: ${newest.path} has ${newest.revision}, and the previous backup ${previous.path} has ${previous.revision}`,
   ];
 }

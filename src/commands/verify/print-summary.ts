@@ -2,10 +2,10 @@
 import { escapeControls } from '../../base/text/go-text.ts';
 import { humanizeBytes, plural, withCommas } from '../../base/text/humanize.ts';
 import { timeText } from '../../base/text/time.ts';
-import { findDataTimeMs } from '../../check/backup-age.ts';
+import { findDataTimeMs } from '../../backups/age.ts';
 import { countsAsDamage } from '../../check/outcome.ts';
-import { inOrderOfTime } from '../../input/backup-list.ts';
-import { isNamedAsBackup } from '../../input/layouts.ts';
+import { inOrderOfTime } from '../../backups/order.ts';
+import { isNamedAsBackup } from '../../backups/layouts.ts';
 import { flagText } from '../../ui/flags.ts';
 import { shortenPaths } from '../../ui/print/short-paths.ts';
 import { wrapped } from '../../ui/print/text.ts';
@@ -159,6 +159,9 @@ function describeAge({ inputs, newest, checkedAt, maxAgeMs }: VerifyResult, limi
   const backup = `the newest backup, ${input.path} of ${timeText(input.modifiedAt!)}`;
   const isFileOld = Date.parse(checkedAt) - Date.parse(input.modifiedAt!) > maxAgeMs!;
   if (isFileOld) return `${backup}, is older than ${limit}`;
-  const lastWrite = timeText(input.kubernetes!.lastWriteAt!);
+  const lastWriteAt = input.kubernetes?.lastWriteAt;
+  const isDataOld = lastWriteAt && Date.parse(checkedAt) - Date.parse(lastWriteAt) > maxAgeMs!;
+  if (!isDataOld) return `a series has no usable backup within ${limit}`;
+  const lastWrite = timeText(lastWriteAt);
   return `${backup}, has data that is older than ${limit}: Kubernetes last wrote to it at about ${lastWrite}`;
 }

@@ -1,8 +1,12 @@
-/** `verify`: expands folders of backups, verifies each input, and judges them as a series. */
+/** `verify`: expands folders of backups, verifies each input, and judges them together. */
+import { basename } from 'node:path';
+import { catalog, type Series } from '../../backups/catalog.ts';
+import { parseBackupName } from '../../backups/name.ts';
+import { chooseNewest } from '../../backups/newest.ts';
 import { isDirectory } from '../../base/fs/directory.ts';
 import { sh } from '../../base/text/shell.ts';
+import { step } from '../../base/text/step.ts';
 import { isWalOnly, type Layer, LAYERS, type VerifyReport } from '../../check/report.ts';
-import { listSilentSeries } from '../../check/series-warnings.ts';
 import { type Context, plainContext } from '../../context.ts';
 import { type ErrorCode, type ToolError, UsageError } from '../../errors.ts';
 import {
@@ -39,7 +43,7 @@ export interface VerifyOptions extends RunOptions, ConnectionOptions, FleetOptio
   maxAge?: number | undefined;
   /** Globs of the files in a folder to skip. */
   exclude?: readonly string[] | undefined;
-  /** Number of backups to read from each folder, the newest. Defaults to all. */
+  /** Number of backups to read from each folder and from each series in it, the newest. Defaults to all. */
   newest?: number | undefined;
   /** Checks only the SHA-256 and the meta pages. */
   quick?: boolean | undefined;
@@ -77,7 +81,7 @@ interface SeriesOptions
 }
 
 /** A summary, with the result of each input in the order of the check. */
-export type Series = BackupSummary & { inputs: VerifiedInput[] };
+export type VerifiedBackups = BackupSummary & { inputs: VerifiedInput[] };
 
 /** Verifies the inputs in order. Damage is part of the result. */
 export async function verifyInputs(
@@ -188,7 +192,7 @@ async function listSeries(
   return paths.map((path) => ({ path, isFolder: false, backups: [{ path }], skipped: [] }));
 }
 
-function toResult(lists: readonly BackupList[], series: Series): VerifyResult {
+function toResult(lists: readonly BackupList[], series: VerifiedBackups): VerifyResult {
   const { verdict, inputs } = series;
   const isOnlyChanged = verdict === 'unchecked' && inputs.every((input) => input.verdict !== 'unchecked');
   return {
@@ -202,11 +206,7 @@ function toResult(lists: readonly BackupList[], series: Series): VerifyResult {
     advanced: series.hasAdvanced ?? null,
     maxAgeMs: series.maxAgeMs ?? null,
     tooOld: series.isTooOld,
-    warnings: [
-      ...listWarnings(series),
-      ...listSilentSeries(lists, series.maxAgeMs),
-      ...summarizeWarnings(inputs),
-    ],
+    warnings: [...listWarnings(series), ...summarizeWarnings(inputs)],
     fleet: null,
   };
 }
@@ -216,13 +216,15 @@ export async function verifySeries(
   lists: readonly BackupList[],
   options: SeriesOptions,
   context: Context,
-): Promise<Series> {
+): Promise<VerifiedBackups> {
   const checked: CheckedBackup[] = [];
   const inputs: VerifiedInput[] = [];
   const skipped = lists.flatMap((list) => list.skipped);
-  const add = async (report: VerifyReport, listed?: ListedBackup): Promise<void> => {
-    const backup = checkedBackup(report, listed);
-    const input = toVerifiedInput(report, backup);
+  const listed = lists.flatMap(({ backups, older = [] }) => [...older, ...backups]);
+  const series = catalog(listed);
+  const add = async (report: VerifyReport, file?: ListedBackup): Promise<void> => {
+    const backup = checkedBackup(report, file);
+    const input = toVerifiedInput(withoutDoubtfulRestore(report, series), backup);
     checked.push(backup);
     inputs.push(input);
     await options.onInput?.(input);
@@ -240,11 +242,29 @@ export async function verifySeries(
     if (checked.length === countBefore)
       await add(unreadableReport(list.path, list.error ?? noBackupError(list)));
   }
-  const doubts = lists.flatMap(({ doubt }) => doubt ?? []);
+  const doubts = lists.flatMap(listDoubts);
   return {
-    ...summarizeBackups(checked, { nowMs: Date.now(), maxAgeMs: options.maxAge, skipped, doubts }),
+    ...summarizeBackups(checked, { nowMs: Date.now(), maxAgeMs: options.maxAge, skipped, series, doubts }),
     inputs,
   };
+}
+
+/** Replaces the advice to restore a backup from after an open fall. */
+function withoutDoubtfulRestore(report: VerifyReport, all: readonly Series[]): VerifyReport {
+  const series = all.find(({ backups }) => backups.some(({ path }) => path === report.path));
+  const { openFall } = series ?? {};
+  if (!openFall || report.next.step?.kind !== 'restore') return report;
+  if (parseBackupName(basename(report.path))!.timeMs < openFall.after.timeMs) return report;
+  const hint = [
+    step(`it is from after a loss of data; the last backup before that is ${openFall.before.path}`),
+  ];
+  return { ...report, next: { ...report.next, step: { kind: 'hint', hint } } };
+}
+
+/** Returns the reasons why the newest file of a folder may be the wrong one, except those that the summary has. */
+function listDoubts({ isFolder, backups, older = [] }: BackupList): string[] {
+  const doubts = isFolder ? (chooseNewest([...older, ...backups], Date.now())?.doubts ?? []) : [];
+  return doubts.flatMap(({ kind, text }) => (kind === 'new-id' || kind === 'suspect' ? text : []));
 }
 
 /** Lists the folder again. A retention job removes a backup with its companions, whereas a lost one is still expected. */

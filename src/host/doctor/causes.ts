@@ -208,9 +208,9 @@ const STORAGE = {
       `If etcd is to use it, check the data path in ${place}, and install it as in "etcdkit runbook all-members-gone". Otherwise remove it.`,
   },
   'backup-ahead': {
-    summary: 'the newest backup of this cluster is ahead of the member, as after a wipe',
+    summary: 'a backup has data that the cluster lacks, as after a wipe',
     advice:
-      'Unless the cluster was restored on purpose, it has lost data. Stop its clients, and restore that backup as in "etcdkit runbook all-members-gone".',
+      'Unless that was intended, the cluster has lost data. Stop its clients, and restore the backup from before the loss as in "etcdkit runbook all-members-gone".',
   },
   'data-elsewhere': {
     summary: 'etcd does not use its current data',

@@ -7,8 +7,11 @@ import { isSilence, isUnavailable, type S3Failure } from './retry.ts';
 const CREDENTIALS_HINT = 'set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or AWS_PROFILE';
 const ENDPOINT_HINT = 'check AWS_ENDPOINT_URL and the network, and try again';
 
+const NO_SPACE = /QuotaExceeded|StorageFull|InsufficientStorage/;
+
 /** Known failures, by the error code of S3, of the SDK or of Node. */
 const FAILURES: ReadonlyArray<readonly [when: RegExp, code: ErrorCode, problem: string, hint: string]> = [
+  [NO_SPACE, 'io.no-space', 'the storage is full', 'make room, or raise the quota'],
   [/^(?:NoSuchKey|NotFound)$/, 'io.not-found', 'no such object', 'check the name; a folder ends in /'],
   [/^NoSuchBucket$/, 'io.not-found', 'no such bucket', 'check the name and AWS_ENDPOINT_URL'],
   [/^PreconditionFailed$/, 's3.changed', 'it was replaced during the download', 'try again'],
@@ -87,7 +90,8 @@ export function s3Error(error: unknown, doing: string, timeoutMs: number, signal
     const message = `cannot ${doing}: the server was silent for ${formatDuration(timeoutMs)}`;
     return new ToolError('s3.failed', message, { hint: 'try again, or raise --timeout' });
   }
-  const kind = status !== undefined && isUnavailable(status) ? 'ServiceUnavailable' : cause;
+  const kind =
+    status !== undefined && isUnavailable(status) && !NO_SPACE.test(cause) ? 'ServiceUnavailable' : cause;
   const [, code = 's3.failed', problem = 'the request failed', hint = ENDPOINT_HINT] =
     FAILURES.find(([when]) => when.test(kind)) ?? [];
   const details = [/^[A-Za-z_.]{1,50}$/.test(cause) ? cause : [], status ? `HTTP ${status}` : []].flat();

@@ -3,7 +3,7 @@ import { ToolError } from '../../errors.ts';
 import type { Context } from '../../context.ts';
 import { childPath } from '../folder-entry.ts';
 import { HEAD_SIZE } from '../file-type.ts';
-import { isNamedAsText } from '../layouts.ts';
+import { isNamedAsText } from '../../backups/layouts.ts';
 import { isPlainText } from '../member-files.ts';
 import { listPrefix, readObject, statObject } from './read.ts';
 

@@ -8,41 +8,7 @@ import { faultyDisk, hastyDisk } from '../../support/faulty-disk.ts';
 import { verifyAll } from '../../support/layouts.ts';
 import { S3Stub, sendError } from '../../support/s3-stub.ts';
 import { scratch } from '../../support/scratch.ts';
-import { backupName } from '../../support/backup-names.ts';
-import { doubtAboutNewest } from '../../../src/input/backup-series.ts';
-import { nameOf, run } from './job.ts';
-
-test('doubts the newest backup only if an older one is of another history', () => {
-  const path = backupName({ clusterId: 7n, timeMs: 9000, revision: 1, keyCount: 1 });
-  assert.match(doubtAboutNewest(path, [{ path: nameOf(7n) }, { path }])!, /^the revision fell/);
-  assert.equal(doubtAboutNewest(path, [{ path: nameOf(8n, 9001) }, { path }]), undefined);
-});
-
-test('doubts the newest backup after a wipe, although the cluster has grown since', () => {
-  const paths = [41, 4, 54].map((revision, at) => ({
-    path: backupName({ clusterId: 7n, timeMs: at * 9000, revision, keyCount: 1 }),
-  }));
-  assert.match(doubtAboutNewest(paths[2]!.path, paths)!, /-r41-.* may have more data/);
-});
-
-test('does not call a difference between two sources a fall', () => {
-  const doubt = (...rows: Array<[source: string, revision: number, keyCount?: number]>): string => {
-    const all = rows.map(([source, revision, keyCount = 1], at) => ({
-      path: backupName({ timeMs: at * 9000, source, revision, keyCount }),
-    }));
-    return doubtAboutNewest(all.at(-1)!.path, all)!;
-  };
-  assert.match(doubt(['a', 41], ['b', 4]), /-a-r41-\S+ has revision 41, but .* source b has 4: two clusters/);
-  assert.match(doubt(['a', 4, 9], ['b', 5, 2]), /-a-r4-\S+ has 9 keys, but .* source b has 2: two clusters/);
-  assert.match(doubt(['a', 41], ['b', 2], ['a', 4]), /^the revision fell from 41 to 4:/);
-});
-
-test('doubts the newest backup if its cluster has replaced one with a higher revision', () => {
-  const path = backupName({ clusterId: 7n, timeMs: 9000, revision: 1, keyCount: 1 });
-  const paths = [nameOf(8n), path].map((one) => ({ path: one }));
-  assert.match(doubtAboutNewest(path, paths)!, /^the cluster id changed/);
-  assert.equal(doubtAboutNewest(path, [...paths, { path: nameOf(8n, 9001) }]), undefined);
-});
+import { run } from './job.ts';
 
 for (const kind of ['fail once', 'fill up', 'go dead'] as const) {
   test(`loses no backup and leaves no partial one if the disk starts to ${kind} at any step`, async (t) => {

@@ -8,20 +8,22 @@ import { addOldBackups } from './job.ts';
 const JOB = 'backup backups --source job --endpoints $PLACE --dial-timeout 10m';
 const OLDEST = /^file backups\/etcd-20200101/m;
 
-const serveBesideBackups: SetUp = async (directory, t) => {
-  addOldBackups(directory);
-  return { place: (await startBackupSource(t)).endpoint };
-};
+const serveBesideBackups =
+  (rules: string): SetUp =>
+  async (directory, t) => {
+    addOldBackups(directory, rules);
+    return { place: (await startBackupSource(t)).endpoint };
+  };
 
 const TESTS = flagEffectTests(
   backupCommand,
   {
     ...connectionEffects('backup backups'),
     ...hostEffects('backup backups'),
-    keep: [JOB, '--keep 2', OLDEST, serveBesideBackups],
-    'keep-daily': [JOB, '--keep-daily 2', OLDEST, serveBesideBackups],
-    'keep-weekly': [JOB, '--keep-weekly 2', OLDEST, serveBesideBackups],
-    'keep-monthly': [JOB, '--keep-monthly 2', OLDEST, serveBesideBackups],
+    keep: [JOB, '--keep 2', OLDEST, serveBesideBackups('n2')],
+    'keep-daily': [JOB, '--keep-daily 2', OLDEST, serveBesideBackups('d2')],
+    'keep-weekly': [JOB, '--keep-weekly 2', OLDEST, serveBesideBackups('w2')],
+    'keep-monthly': [JOB, '--keep-monthly 2', OLDEST, serveBesideBackups('m2')],
     source: ['backup backups --endpoints 127.0.0.1:0', '--source a/b', /--source needs/],
     'encrypt-to': ['backup backups --endpoints 127.0.0.1:0', '--encrypt-to wrong', /not a public key/],
     include: [

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { backup } from '../../../src/commands/backup/backup.ts';
 import { backupText } from '../../../src/commands/backup/print.ts';
+import { sh } from '../../../src/base/text/shell.ts';
 import { plainContext } from '../../../src/context.ts';
 import { startBackupSource } from '../../support/backup-source.ts';
 import { runCommand } from '../../support/command.ts';
@@ -63,13 +64,6 @@ test('stores in a bucket that demands server-side encryption', async (t) => {
   }
 });
 
-test('warns if the server ignores the request for encryption', async (t) => {
-  const endpoints = [(await startBackupSource(t)).endpoint];
-  await S3Stub.start(t);
-  const { warnings } = await backup('s3://bucket/etcd', { endpoints, sse: 'AES256' }, context);
-  assert.match(warnings.join(), /has not confirmed the server-side encryption/);
-});
-
 test('refuses server-side encryption that cannot apply', async (t) => {
   const stub = await S3Stub.start(t);
   const directory = scratch(t);
@@ -99,7 +93,7 @@ test('says that old versions stay, only if the bucket keeps them', async (t) => 
       return false;
     };
     const result = await backup('s3://bucket/etcd', options, context);
-    const isPrinted = backupText(result).includes('old versions stay');
+    const isPrinted = backupText(result, sh``).includes('old versions stay');
     assert.deepEqual(
       [result.prunedPaths.length, result.hasOldVersions, isPrinted],
       [1, isVersioned, isVersioned],

@@ -4,7 +4,7 @@ import { backup, type BackupOptions, type BackupResult } from '../../../src/comm
 import { type BackupSource } from '../../support/backup-source.ts';
 import { hastyDisk } from '../../support/faulty-disk.ts';
 import { HANG_MS } from '../../support/tier.ts';
-import { backupName } from '../../support/backup-names.ts';
+import { backupName, FILLER } from '../../support/backup-names.ts';
 import { writeFiles } from '../../support/layouts.ts';
 
 export function run(
@@ -21,11 +21,11 @@ export function run(
   );
 }
 
-export const nameOf = (clusterId: bigint, timeMs = 0): string =>
-  backupName({ clusterId, timeMs, revision: 2, keyCount: 1 });
+export const nameOf = (clusterId: bigint, timeMs = 0, rules = 'n1'): string =>
+  backupName({ clusterId, timeMs, rules });
 
 /** Writes the folder `backups`, with a backup of the source `job` from each of three months. */
-export function addOldBackups(directory: string): void {
-  const names = [0, 1, 2].map((month) => `backups/${nameOf(7n, Date.UTC(2020, month))}`);
-  writeFiles(directory, Object.fromEntries(names.map((name) => [name, Buffer.alloc(600)])));
+export function addOldBackups(directory: string, rules?: string): void {
+  const names = [0, 1, 2].map((month) => `backups/${nameOf(7n, Date.UTC(2020, month), rules)}`);
+  writeFiles(directory, Object.fromEntries(names.map((name) => [name, FILLER])));
 }

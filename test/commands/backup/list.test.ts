@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
-import { readdirSync, readFileSync } from 'node:fs';
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { backupLs } from '../../../src/commands/backup/ls-command.ts';
-import type { BackupName } from '../../../src/input/backup-name.ts';
+import type { BackupName } from '../../../src/backups/name.ts';
 import { backupName } from '../../support/backup-names.ts';
 import { runCommand } from '../../support/command.ts';
 import { writeFiles } from '../../support/layouts.ts';
@@ -33,11 +33,16 @@ test('warns of a silent series, but not of the names that its job had in an earl
   assert.equal((await backupLs(folder, { maxAge: 2 * DAY_MS, source: 'other' })).tooOld, true);
 });
 
-for (const flag of ['--keep', '--keep-daily', '--keep-weekly', '--keep-monthly'])
+for (const [flag, rules] of Object.entries({
+  '--keep': 'n2',
+  '--keep-daily': 'd2',
+  '--keep-weekly': 'w2',
+  '--keep-monthly': 'm2',
+}))
   test(`${flag} shows what would be pruned, and removes nothing`, async (t) => {
-    const folder = folderOf(t, daysAgo(90), daysAgo(50), daysAgo(1));
+    const folder = folderOf(t, daysAgo(99), ...[90, 50, 1].map((days) => daysAgo(days, { rules })));
     assert.match((await runCommand(['backup', 'ls', folder, flag, '2'])).stdout, /, 1 to prune$/m);
-    assert.equal(readdirSync(folder).length, 3);
+    assert.equal(readdirSync(folder).length, 4);
   });
 
 test('prints a table with a row for each backup', async (t) => {
@@ -72,4 +77,33 @@ test('writes metrics, also if the destination cannot be listed', async (t) => {
     assert.match(metrics, new RegExp(`^etcdkit_backup_check_success{.*} ${1 - exitCode}$`, 'm'));
     assert.match(metrics, /^etcdkit_backup_max_age_seconds{.*} 172800$/m);
   }
+});
+
+test('is too old if one cluster has no recent backup, although another has', async (t) => {
+  const folder = folderOf(t, daysAgo(30, { source: 'other', clusterId: 8n }), daysAgo(1));
+  assert.equal((await runCommand(['backup', 'ls', folder, '--max-age=2d'])).exitCode, 1);
+});
+
+test('fails for a file of another size, and with --check for other bytes or a name without a digest', async (t) => {
+  const name = daysAgo(1, { rules: '' });
+  const folder = folderOf(t, daysAgo(2, { rules: '' }), name);
+  const judge = async (...flags: string[]): Promise<string> => {
+    const { exitCode, stdout } = await runCommand(['backup', 'ls', folder, '-w', 'prometheus', ...flags]);
+    return `${exitCode} ${/^etcdkit_backup_check_success.* (\d)$/m.exec(stdout)![1]}`;
+  };
+  assert.deepEqual([await judge(), await judge('--check')], ['0 1', '0 1']);
+  writeFileSync(join(folder, daysAgo(3)), Buffer.alloc(600));
+  assert.deepEqual([await judge(), await judge('--check')], ['0 1', '1 0']);
+  writeFileSync(join(folder, name), Buffer.alloc(600, 1));
+  assert.deepEqual([await judge(), await judge('--check')], ['0 1', '3 0']);
+  writeFileSync(join(folder, name), Buffer.alloc(300));
+  assert.equal(await judge(), '3 0');
+});
+
+test('compares the digests in a bucket', async (t) => {
+  const stub = await S3Stub.start(t);
+  const [changed, sound] = [2, 1].map((days) => `etcd/${daysAgo(days, { rules: '' })}`);
+  stub.objects.set(changed!, Buffer.alloc(600, 1)).set(sound!, Buffer.alloc(600));
+  const { alteredPaths, uncheckedPaths } = await backupLs('s3://bucket/etcd', { check: true });
+  assert.deepEqual([alteredPaths, uncheckedPaths], [[`s3://bucket/${changed}`], []]);
 });

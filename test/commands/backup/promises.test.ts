@@ -1,11 +1,11 @@
 /** The promises of `backup`: what it stores, and what it prunes. */
 import assert from 'node:assert/strict';
-import { readdirSync, statSync } from 'node:fs';
+import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { ToolError } from '../../../src/errors.ts';
 import { plainContext } from '../../../src/context.ts';
-import { isNamedAsBackup } from '../../../src/input/layouts.ts';
+import { isNamedAsBackup } from '../../../src/backups/layouts.ts';
 import { type BackupOptions } from '../../../src/commands/backup/backup.ts';
 import { verifySnapshot } from '../../../src/check/verify-input.ts';
 import { plantMember } from '../../check/directories.ts';
@@ -14,17 +14,18 @@ import { hastyDisk, watchedDisk } from '../../support/faulty-disk.ts';
 import { IDENTITY, RECIPIENT, verifyAll, writeFiles } from '../../support/layouts.ts';
 import { S3Stub, sendError } from '../../support/s3-stub.ts';
 import { scratch } from '../../support/scratch.ts';
-import { backupName } from '../../support/backup-names.ts';
+import { backupName, sealOf } from '../../support/backup-names.ts';
 import { runCommand } from '../../support/command.ts';
 import { nameOf, run } from './job.ts';
-import { type BackupName } from '../../../src/input/backup-name.ts';
+import { type BackupName } from '../../../src/backups/name.ts';
 
 /** Returns a folder with files that pass for backups. */
 const folderWith = (t: TestContext, ...names: string[]): string =>
   writeFiles(scratch(t), Object.fromEntries(names.map((name) => [name, Buffer.alloc(600)])));
 
 const ofDay = (day: number, over: Partial<BackupName> = {}): string =>
-  backupName({ timeMs: Date.UTC(2020, 0, day), ...over });
+  backupName({ timeMs: Date.UTC(2020, 0, day), rules: 'n1', ...over });
+const ofDays = (rules: string, ...days: number[]): string[] => days.map((day) => ofDay(day, { rules }));
 
 interface Pruning {
   what: string;
@@ -35,17 +36,17 @@ interface Pruning {
 
 /** The new backup is of the job `job` and the cluster 7, and has revision 5 and 4 keys. By default, one is kept. */
 const PRUNINGS: readonly Pruning[] = [
-  { what: 'all without a rule', stay: [ofDay(1), ofDay(2)], go: [], options: { keep: undefined } },
+  { what: 'all without a rule', stay: ofDays('', 1, 2), go: [], options: { keep: undefined } },
   {
     what: 'the newest of --keep',
-    stay: [ofDay(3), ofDay(4)],
-    go: [ofDay(1), ofDay(2)],
+    stay: ofDays('n3', 3, 4),
+    go: ofDays('n3', 1, 2),
     options: { keep: 3 },
   },
   {
     what: 'those that any rule keeps',
-    stay: [ofDay(1), ofDay(4)],
-    go: [ofDay(2), ofDay(3)],
+    stay: ofDays('n2m2', 1, 4),
+    go: ofDays('n2m2', 2, 3),
     options: { keep: 2, keepMonthly: 2 },
   },
   {
@@ -53,8 +54,26 @@ const PRUNINGS: readonly Pruning[] = [
     stay: [ofDay(1, { source: 'job2' }), ofDay(2, { source: 'jo' })],
     go: [ofDay(3)],
   },
-  { what: 'those of another cluster', stay: [ofDay(1, { clusterId: 8n })], go: [ofDay(2)] },
-  { what: 'those of an earlier release', stay: [ofDay(1).replace('-job', '')], go: [ofDay(2)] },
+  {
+    what: 'those with other rules or none',
+    stay: [...ofDays('n1m12', 1, 2), ...ofDays('', 3, 4)],
+    go: [ofDay(5)],
+  },
+  {
+    what: 'the last before a restore',
+    stay: [ofDay(2, { clusterId: 8n })],
+    go: [ofDay(1, { clusterId: 8n }), ofDay(3)],
+  },
+  {
+    what: 'all of another cluster id at its first run',
+    stay: [ofDay(1, { clusterId: 8n }), ofDay(2, { clusterId: 8n })],
+    go: [],
+  },
+  {
+    what: 'those of an earlier release',
+    stay: [backupName().replace('-job', ''), backupName({ timeMs: 1 })],
+    go: [ofDay(2)],
+  },
   { what: 'files with other names', stay: [`${ofDay(1)}.keep`, `copy-${ofDay(1)}`], go: [ofDay(2)] },
   {
     what: 'both sides of a fall of the revision',
@@ -73,8 +92,8 @@ const PRUNINGS: readonly Pruning[] = [
   },
   {
     what: 'good ones, however many marked ones follow',
-    stay: [ofDay(2), ofDay(3, { mark: 'damaged' }), ofDay(4, { mark: 'incomplete' })],
-    go: [ofDay(1)],
+    stay: [ofDay(2, { rules: 'n2' }), ofDay(4, { rules: 'n2', mark: 'incomplete' })],
+    go: [ofDay(1, { rules: 'n2' }), ofDay(3, { rules: 'n2', mark: 'damaged' })],
     options: { keep: 2 },
   },
 ];
@@ -113,6 +132,58 @@ test('exits with 3 after a fall, and keeps the backup before it', async (t) => {
   const flags = ['--endpoints', (await startBackupSource(t)).endpoint, '--source=job', '--dial-timeout=10m'];
   assert.equal((await runCommand(['backup', folder, '--keep=1', ...flags])).exitCode, 3);
   assert.equal(readdirSync(folder).sort()[0], full);
+});
+
+test('exits with 3 after a wipe that has changed the cluster id, and names the backup to restore', async (t) => {
+  const full = ofDay(2, { clusterId: 8n, revision: 99 });
+  const folder = folderWith(t, ofDay(1, { revision: 9 }), full);
+  const flags = ['--endpoints', (await startBackupSource(t)).endpoint, '--source=job', '--dial-timeout=10m'];
+  const { exitCode, stderr } = await runCommand(['backup', folder, '--keep=1', ...flags]);
+  assert.equal(exitCode, 3);
+  assert.match(stderr, new RegExp(`restore\\s+\\S+${full}`));
+});
+
+test('counts the backups with other rules, and prints the command that prunes them', async (t) => {
+  const directory = writeFiles(
+    scratch(t),
+    Object.fromEntries(ofDays('m12', 1, 2).map((name) => [`b/${name}`, Buffer.alloc(600)])),
+  );
+  const flags = ['--endpoints', (await startBackupSource(t)).endpoint, '--source=job', '--dial-timeout=10m'];
+  const { stdout } = await runCommand(['backup', 'b', '--keep=1', '--keep-daily=1', ...flags], { directory });
+  assert.match(
+    stdout,
+    /2 backups with other rules.*\n +etcdkit backup prune b --source job --keep 1 --keep-daily 1\n/,
+  );
+});
+
+test('prints that command if there is no room', async (t) => {
+  const folder = scratch(t);
+  const disk = watchedDisk((call, write) => {
+    if (call.path.startsWith(folder) && call.bytes) throw new ToolError('io.no-space', 'full');
+    return write();
+  });
+  const running = run(await startBackupSource(t), folder, { source: 'job' }, { disk });
+  await assert.rejects(running, {
+    code: 'io.no-space',
+    hint: /etcdkit backup prune \S+ --source job --keep 1$/,
+  });
+});
+
+test('names a backup after its size and its SHA-256', async (t) => {
+  const { output } = await run(await startBackupSource(t), scratch(t));
+  const { sizeBytes, digest } = sealOf(readFileSync(output));
+  assert.ok(output.endsWith(`-n1-s${sizeBytes}-${digest}.db.gz`), output);
+});
+
+test('fails, marks the backup and removes no good one if the server ignores the request for encryption', async (t) => {
+  const stub = await S3Stub.start(t);
+  stub.objects.set(ofDay(1), Buffer.alloc(600));
+  const { failure, output } = await run(await startBackupSource(t), 's3://bucket/', {
+    source: 'job',
+    sse: 'AES256',
+  });
+  assert.deepEqual([failure, [...stub.objects.keys()]], ['backup.unencrypted', [ofDay(1), basename(output)]]);
+  assert.match(output, /-unencrypted\.db\.gz$/);
 });
 
 test('marks a backup that lacks an included file, and removes no good one', async (t) => {
@@ -160,7 +231,7 @@ test('reports a file that it cannot prune', async (t) => {
 
 test('keeps the newest backups of its series, and every other file', async (t) => {
   const source = await startBackupSource(t);
-  const ofEarlierRelease = nameOf(7n).replace('-job', '');
+  const ofEarlierRelease = backupName().replace('-job', '');
   const others = [
     'etcd-1.db.gz',
     nameOf(7n),
@@ -185,7 +256,7 @@ for (const [flag, keptDays] of [
 ] as const)
   test(`${flag} keeps the first backup of each period`, async (t) => {
     const days = ['2020-01-15', '2020-02-01', '2020-03-03', '2020-03-05', '2020-03-10'];
-    const files = days.map((day) => [nameOf(7n, Date.parse(day)), Buffer.alloc(600)]);
+    const files = days.map((day) => [nameOf(7n, Date.parse(day), `${flag[7]}3`), Buffer.alloc(600)]);
     const folder = writeFiles(scratch(t), Object.fromEntries(files));
     const { endpoint } = await startBackupSource(t);
     await runCommand([
@@ -239,7 +310,7 @@ test('keeps the last full backup for 3N runs after a wipe, while the cluster gro
     source.revision += 2;
     const { output: path, failure, warnings } = await run(source, folder, { keep });
     assert.equal(failure, null);
-    assert.ok(warnings.join().includes(`${full.output} and ${wiped.output} are kept`));
+    if (later.length === 0) assert.ok(warnings.join().includes(`${full.output} is from before`));
     later.push(path);
   }
   const paths = readdirSync(folder).map((name) => join(folder, name));
@@ -332,7 +403,7 @@ test('warns of a new cluster id, of a lower revision than another source has, an
   assert.match(await warningsOf('pod-3'), /3 sources of this cluster .* --source NAME$/);
   assert.equal(await warningsOf('pod-3'), '');
   old.revision = 3;
-  assert.match(await warningsOf('other'), /-pod-3-.* has a higher revision/);
+  assert.match(await warningsOf('other'), /-pod-3-.* has more data/);
   assert.match((await run(wiped, folder)).warnings.join(), /it may be new or wiped/);
 });
 

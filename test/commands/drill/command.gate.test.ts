@@ -14,6 +14,7 @@ const TESTS = flagEffectTests(
     'write-out': [FAILING, '-w prometheus', /^etcdkit_drill_success\S* 0$/m],
     'max-age': ['drill backup.db', '--max-age 1ms', /TOO OLD/],
     exclude: ['drill backups --etcd absent', '--exclude a.db', /a\.db is skipped/],
+    source: ['drill backups --etcd absent', '--source other', /no backup from source other/],
     'encryption-config': [FAILING, '--encryption-config absent.yaml', /absent\.yaml/],
     until: [FAILING, '--until 999', /is in the future/],
     backups: ['drill backup.db --until 5', '--backups absent.db', /absent\.db/],

@@ -82,5 +82,5 @@ test('tries no older backup if the newest is damaged, or has a time in the futur
   writeBackup(join(folder, 'a.db'), { revision: 3, ageHours: 1, damage: changeValue });
   await assert.rejects(library.drill(folder), { code: 'backup.digest' });
   writeBackup(join(folder, 'a.db'), { revision: 3, ageHours: -1 });
-  await assert.rejects(library.drill(folder), { code: 'kind.several' });
+  await assert.rejects(library.drill(folder), { code: 'backup.choice' });
 });

@@ -1,7 +1,7 @@
 /** The metrics of `verify`, `backup`, `backup ls`, `drill`, `ctl defrag` and `serve`, with their types and labels. */
 import { mock } from 'node:test';
 import { Registry } from 'prom-client';
-import type { ListedSeriesBackup } from '../../../src/commands/backup/list.ts';
+import type { ListedSeriesBackup } from '../../../src/commands/backup/listed-series.ts';
 import { listGauges } from '../../../src/commands/backup/print-list.ts';
 import { backupGauges } from '../../../src/commands/backup/print.ts';
 import { drillGauges } from '../../../src/commands/drill/print.ts';
@@ -48,9 +48,23 @@ async function listVerifyGauges(): Promise<Gauge[]> {
 function listLsGauges(): Gauge[] {
   const checkedAt = new Date(0).toISOString();
   const facts = { path: 'backup', takenAt: checkedAt, revision: 2, keyCount: 1, sizeBytes: 600 };
-  const newestBackup: ListedSeriesBackup = { ...facts, state: 'good', keptFor: [] };
-  const series = [{ clusterId: '7', source: 'job', backups: [newestBackup], newestBackup }];
-  const outcome = { otherCount: 0, maxAgeMs: 1000, tooOld: false, warnings: [] };
+  const newestBackup: ListedSeriesBackup = {
+    ...facts,
+    clusterId: '7',
+    state: 'good',
+    compared: 'size',
+    rules: null,
+    keptFor: [],
+  };
+  const series = [{ clusterId: '7', source: 'job', backups: [newestBackup], newestBackup, falls: [] }];
+  const outcome = {
+    otherCount: 0,
+    alteredPaths: [],
+    uncheckedPaths: [],
+    maxAgeMs: 1000,
+    tooOld: false,
+    warnings: [],
+  };
   return listGauges({ destination: '/', checkedAt, series, newestBackup, ...outcome }, outcome.maxAgeMs);
 }
 

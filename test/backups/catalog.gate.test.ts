@@ -3,7 +3,8 @@ import { basename, join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { gzipSync } from 'node:zlib';
 import { drill, verify } from '../../src/index.ts';
-import { type BackupMark, formatBackupName } from '../../src/input/backup-name.ts';
+import { type BackupMark } from '../../src/backups/name.ts';
+import { backupName } from '../support/backup-names.ts';
 import { changeValue, HOUR_MS, writeBackup } from '../support/backup-series.ts';
 import { scratch } from '../support/scratch.ts';
 
@@ -16,15 +17,7 @@ function folderOf(t: TestContext, ...rows: Row[]): string {
   const folder = scratch(t);
   for (const [clusterId, source, revision, ageHours, mark = 'good'] of rows) {
     const timeMs = Date.now() - ageHours * HOUR_MS;
-    const name = formatBackupName({
-      timeMs,
-      clusterId,
-      source,
-      revision,
-      keyCount: 1,
-      extension: '.db.gz',
-      mark,
-    });
+    const name = backupName({ timeMs, clusterId, source, revision, mark });
     const damage = (bytes: Buffer): Buffer => gzipSync(mark === 'damaged' ? changeValue(bytes) : bytes);
     writeBackup(join(folder, name), { revision, ageHours: 0, damage });
   }
@@ -37,11 +30,12 @@ test('passes by the newest backup, and warns of a silent series', async (t) => {
     await verify(folder, { maxAge }),
     await verify(folder, { maxAge, newest: 1 }),
     await verify(folder, { maxAge, recursive: true }),
-    await drill(folder, { maxAge }),
   ];
+  await assert.rejects(drill(folder), { code: 'backup.choice', hint: /select a series/ });
+  assert.equal((await drill(folder, { maxAge, source: 'stopped' })).verdict, 'too-old');
   assert.deepEqual(
     results.map(({ verdict }) => verdict),
-    ['good', 'good', 'good', 'comes-up'],
+    ['good', 'good', 'good'],
   );
   for (const { warnings } of results)
     assert.match(warnings.join('\n'), /^.*from stopped has had no backup.*$/);
@@ -53,16 +47,17 @@ test('compares a revision with the previous one of its own series', async (t) =>
     verify(folderOf(t, [1n, 'a', 3, 25], [2n, 'b', 9, 2], [1n, 'a', revision, 1]), { maxAge });
   const { advanced, warnings } = await judge(4);
   assert.deepEqual([advanced, warnings], [true, []]);
-  assert.match((await judge(2)).warnings.join(), /revision fell.* has 2, and .* has 3/);
+  assert.match((await judge(2)).warnings.join(), /revision fell from 3 to 2/);
 });
 
-test('sees a fall to the first backup of a new series', async (t) => {
+test('sees a fall to the first backup of a new cluster id', async (t) => {
   assert.equal((await verify(folderOf(t, [1n, 'a', 9, 25], [2n, 'a', 3, 1]))).advanced, false);
 });
 
-test('does not call a lower revision than that of another source a fall', async (t) => {
-  const { warnings } = await verify(folderOf(t, [1n, 'a', 9, 25], [1n, 'b', 3, 1]));
-  assert.match(warnings.join('\n'), /^the revision is lower than that of another source.* has 3, .* has 9$/);
+test('reads the newest backup of each series, and compares none with another', async (t) => {
+  const folder = folderOf(t, [1n, 'a', 8, 49], [1n, 'a', 9, 25], [1n, 'b', 3, 1]);
+  const { inputs, warnings } = await verify(folder, { newest: 1 });
+  assert.deepEqual([inputs.map(({ facts }) => facts.revision), warnings], [[9, 3], []]);
 });
 
 test('counts an incomplete backup as good, with a warning', async (t) => {

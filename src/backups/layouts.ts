@@ -1,7 +1,7 @@
 /** The names under which Kubernetes distributions keep their backups. docs/reference/inputs.md shows each layout. */
 import { basename, resolve } from 'node:path';
 import { MEMBER_DIRECTORY } from '../format/datadir.ts';
-import { parseBackupName } from './backup-name.ts';
+import { NAME_FIGURES, parseBackupName } from './name.ts';
 
 export interface BackupLayout {
   /** The programs that write this layout. */
@@ -89,7 +89,7 @@ const LAYOUTS: readonly BackupLayout[] = [
     folder: { matches: (name, names) => name === 'v1' || names.some((child) => GARDENER_NAME.test(child)) },
   },
   { writer: 'Talos', backup: /\d{4}-\d\d-\d\dT[^/]+\.snap(?:\.zst)?(?:\.age)?$/ },
-  { writer: 'etcdkit', backup: /-r\d+-k\d+-[0-9a-f]{8}(?:-incomplete)?\.(?:db|tar)(?:\.gz)?(?:\.age)?$/ },
+  { writer: 'etcdkit', backup: new RegExp(NAME_FIGURES + /\.(?:db|tar)(?:\.gz)?(?:\.age)?$/.source) },
 ];
 
 const CHECKSUM_NAME = /\.(?:md5|sha\d*)(?:sum)?$|\.(?:asc|sig)$|^(?:md5|sha\d+)sums$/i;

@@ -1,8 +1,8 @@
-/** Asks the operator before a command changes a host. */
+/** Asks the operator before a command changes a host or removes files. */
 import { createInterface } from 'node:readline';
-import { RefusedError, ToolError, UsageError } from '../../errors.ts';
-import { flagText } from '../../ui/flags.ts';
-import { writeError } from '../../ui/output.ts';
+import { RefusedError, ToolError, UsageError } from '../errors.ts';
+import { flagText } from './flags.ts';
+import { writeError } from './output.ts';
 
 /** Returns after the answer yes. Throws `usage` without a terminal, `declined` for any other answer, and `interrupted`. */
 export async function askToContinue(signal: AbortSignal | undefined): Promise<void> {
@@ -18,4 +18,18 @@ export async function askToContinue(signal: AbortSignal | undefined): Promise<vo
   lines.close();
   if (signal?.aborted) throw new ToolError('interrupted', 'interrupted; nothing was changed');
   if (!/^y(?:es)?$/i.test(answer.trim())) throw new RefusedError('declined', 'nothing was changed');
+}
+
+/** Throws `usage` if there is no way to confirm the plan, and `declined` unless the callback returns true. */
+export async function confirmPlan<Plan>(
+  plan: Plan,
+  { onConfirm }: { onConfirm?: ((plan: Plan) => unknown) | undefined },
+): Promise<void> {
+  if (!onConfirm)
+    throw new UsageError('usage', 'nothing was changed: the plan is not confirmed', {
+      hint: 'pass the option yes or onConfirm',
+    });
+  // A caller in JavaScript may return an answer such as 'no'.
+  const answer: unknown = await onConfirm(plan);
+  if (answer !== true) throw new RefusedError('declined', 'nothing was changed');
 }

@@ -1,0 +1,169 @@
+/** Decides from the names alone which backups of a series stay, and why. */
+import type { Series, StoredBackup } from './catalog.ts';
+import { hasSuccessor } from './clusters.ts';
+import { findDeepestFall } from './falls.ts';
+import { type BackupMark, isUsable } from './name.ts';
+
+const DAY_MS = 86_400_000;
+/** 1970 began three days after a Monday. */
+const WEEK_START_MS = -3 * DAY_MS;
+
+/** The rules of retention. A backup stays if any rule keeps it. Without a rule, all stay. */
+export interface RetentionRules {
+  /** Number of newest backups to keep, including the new one. */
+  keep?: number | undefined;
+  /** Number of days of which the first backup stays. Only days with a backup count, in UTC. */
+  keepDaily?: number | undefined;
+  /** The same for weeks, which begin on Monday. */
+  keepWeekly?: number | undefined;
+  /** The same for months. */
+  keepMonthly?: number | undefined;
+}
+
+/** The reason why a backup stays. */
+export type KeepReason =
+  | 'newest'
+  | 'last'
+  | 'daily'
+  | 'weekly'
+  | 'monthly'
+  | 'included-files'
+  | 'fall'
+  | 'last-of-cluster'
+  | 'other-cluster'
+  | 'first-marked'
+  | 'newest-is-marked'
+  | 'future'
+  | 'other-rules'
+  | 'no-source'
+  | 'no-rule';
+
+/** The reasons of each backup, the oldest backup first. One without a reason has expired. */
+export type Retention = Map<StoredBackup, KeepReason[]>;
+
+/** `own` applies the rules only to the backups that were stored under them, as a run does. */
+export type RetentionScope = 'own' | 'all';
+
+type Keep = (reason: KeepReason, backups: ReadonlyArray<StoredBackup | undefined>) => void;
+
+interface Rule {
+  key: keyof RetentionRules;
+  /** Its mark in the name of a backup. */
+  letter: string;
+  reason: KeepReason;
+  periodOf(timeMs: number, index: number): number;
+}
+
+/** Each rule keeps the first backup of its newest periods. For `keep`, each backup is a period. */
+const RULES: readonly Rule[] = [
+  { key: 'keep', letter: 'n', reason: 'last', periodOf: (_, index) => index },
+  { key: 'keepDaily', letter: 'd', reason: 'daily', periodOf: (timeMs) => Math.floor(timeMs / DAY_MS) },
+  {
+    key: 'keepWeekly',
+    letter: 'w',
+    reason: 'weekly',
+    periodOf: (timeMs) => Math.floor((timeMs - WEEK_START_MS) / (7 * DAY_MS)),
+  },
+  {
+    key: 'keepMonthly',
+    letter: 'm',
+    reason: 'monthly',
+    periodOf: (timeMs) => new Date(Math.floor(timeMs / DAY_MS) * DAY_MS).setUTCDate(1),
+  },
+];
+
+/** A backup competes only with those of its rank and of better ones, so a worse backup never displaces a better one. */
+const RANKS: Record<BackupMark, number> = {
+  good: 0,
+  unencrypted: 1,
+  incomplete: 2,
+  damaged: 3,
+  unchecked: 3,
+};
+
+/** Returns the rules as the name of a backup has them, such as `n7d14`. It is empty if there is none. */
+export function formatRules(rules: RetentionRules): string {
+  return RULES.map(({ key, letter }) => (rules[key] === undefined ? '' : `${letter}${rules[key]}`)).join('');
+}
+
+export function planRetention(series: Series, rules: RetentionRules, scope: RetentionScope): Retention {
+  const reasons: Retention = new Map(series.backups.map((backup) => [backup, []]));
+  const keep: Keep = (reason, backups) => {
+    for (const backup of new Set(backups)) if (backup) reasons.get(backup)!.push(reason);
+  };
+  const { past } = series;
+  const ownRules = formatRules(rules);
+  keep('future', series.backups.slice(past.length));
+  if (ownRules === '') {
+    keep('no-rule', past);
+    return reasons;
+  }
+  const earlierIds = new Set(past.map(({ clusterId }) => clusterId)).difference(new Set([series.clusterId]));
+  const undecidedIds = new Set([...earlierIds].filter((clusterId) => !hasSuccessor(clusterId, past)));
+  const findExemption = (backup: StoredBackup): KeepReason | undefined => {
+    if (scope === 'own' && backup.source === undefined) return 'no-source';
+    if (scope === 'own' && backup.rules !== ownRules) return 'other-rules';
+    return undecidedIds.has(backup.clusterId) ? 'other-cluster' : undefined;
+  };
+  const groups = Map.groupBy(past, findExemption);
+  for (const [reason, backups] of groups) if (reason) keep(reason, backups);
+  const ruled = groups.get(undefined) ?? [];
+  applyRules(ruled, rules, keep);
+  pin(series, ruled, keep);
+  return reasons;
+}
+
+function applyRules(backups: readonly StoredBackup[], rules: RetentionRules, keep: Keep): void {
+  const last = backups.at(-1);
+  if (!last) return;
+  keep('newest', [last]);
+  for (const rank of new Set(backups.map(({ mark }) => RANKS[mark]))) {
+    const hasRank = ({ mark }: StoredBackup): boolean => RANKS[mark] === rank;
+    const competing = backups.filter(({ mark }) => RANKS[mark] <= rank);
+    for (const rule of RULES)
+      keep(rule.reason, selectFirstOfPeriods(competing, rule, rules[rule.key] ?? 0).filter(hasRank));
+  }
+  const sinceGood = backups.slice(backups.findLastIndex(({ mark }) => mark === 'good') + 1);
+  keep('first-marked', [sinceGood[0]]);
+  // These do not grow in number while the runs fail.
+  if (last.mark !== 'good')
+    keep(
+      'newest-is-marked',
+      backups.filter(({ mark }) => mark === 'good'),
+    );
+}
+
+/** Returns the first backup of each cluster id in each of the last `count` periods. */
+function selectFirstOfPeriods(
+  backups: readonly StoredBackup[],
+  { periodOf }: Rule,
+  count: number,
+): StoredBackup[] {
+  if (count === 0) return [];
+  const periods = [...Map.groupBy(backups, ({ timeMs }, index) => periodOf(timeMs, index)).values()];
+  return periods
+    .slice(-count)
+    .flatMap((period) => [...Map.groupBy(period, ({ clusterId }) => clusterId).values()])
+    .map(([first]) => first!);
+}
+
+/** Keeps what no rule can replace. The number of these backups grows only with the number of cluster ids. */
+function pin({ past, falls, rivals }: Series, ruled: readonly StoredBackup[], keep: Keep): void {
+  const isGood = ({ mark }: StoredBackup): boolean => mark === 'good';
+  const isBundle = ({ extension }: StoredBackup): boolean => extension === '.tar.gz.age';
+  for (const own of Map.groupBy(ruled.filter(isGood), (backup) => backup.rules).values())
+    keep('included-files', [own.findLast(isBundle)]);
+  // The backup after the latest fall dates it. Without that one, the fall would stay open.
+  keep('fall', [falls.at(-1)?.before, falls.at(-1)?.after, findDeepestFall(falls)?.before]);
+  for (const own of Map.groupBy(past.filter(isUsable), ({ clusterId }) => clusterId).values()) {
+    const last = own.findLast(isGood) ?? own.at(-1);
+    if (last !== ruled.at(-1)) keep('last-of-cluster', [last]);
+  }
+  // These show that the ids alternate.
+  const witnesses = rivals.map((rival) => past.findLast(({ timeMs }) => timeMs < rival.timeMs));
+  keep('other-cluster', witnesses);
+}
+
+/** Returns the backups that have expired, the oldest first. */
+export const listExpired = (retention: Retention): StoredBackup[] =>
+  [...retention].flatMap(([backup, reasons]) => (reasons.length === 0 ? backup : []));
