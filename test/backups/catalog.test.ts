@@ -4,6 +4,7 @@ import { catalog, type Series } from '../../src/backups/catalog.ts';
 import { parseBackupName } from '../../src/backups/name.ts';
 import { listLosses } from '../../src/host/doctor/local/backups.ts';
 import { backupName } from '../support/backup-names.ts';
+import { readPage } from '../support/pages.ts';
 import { parseHistory } from './histories.ts';
 
 const catalogOf = (history: string): Series[] =>
@@ -48,6 +49,22 @@ test('doctor reports a loss until the running cluster has the data again', () =>
   assert.equal(losses('A50/100 A1/0', 0xbn, 1e12), '');
   assert.match(losses('A50/100 A51/0', 0xan, 52), /key count fell/);
   assert.equal(losses('A50/100 B1/1 A51/100 B2/1', 0xbn, 2), '');
+});
+
+test('reads the name of version 3 that the reference shows', () => {
+  const name = 'etcd-20260302T090000.000Z-cdf818194e3a8c32-prod-r3200-k398-n7d14-s48213-5f0c9a1e.db.gz';
+  assert.ok(readPage('docs/reference/formats.md').includes(name));
+  assert.deepEqual(parseBackupName(name), {
+    timeMs: Date.UTC(2026, 2, 2, 9),
+    clusterId: 0xcdf818194e3a8c32n,
+    source: 'prod',
+    revision: 3200,
+    keyCount: 398,
+    rules: 'n7d14',
+    seal: { sizeBytes: 48213, digest: '5f0c9a1e' },
+    extension: '.db.gz',
+    mark: 'good',
+  });
 });
 
 test('reads back every part of a name, also with a source that looks like its other parts', () => {
