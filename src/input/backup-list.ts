@@ -13,8 +13,16 @@ import { isBackup } from '../datadir/locate.ts';
 import { recogniseWal } from '../datadir/paths.ts';
 import { listOlder } from '../backups/newest.ts';
 import type { Context } from '../context.ts';
+import { describeLostRun, findRunNames, holdsRun, isRunOfLayout } from './dated-subfolders.ts';
 import { childPath, type FolderEntry } from './folder-entry.ts';
-import { describeFolder, describeSameFolder, type Folder, identifyFolder, listFolder } from './folder.ts';
+import {
+  describeFolder,
+  describeSameFolder,
+  type Folder,
+  identifyFolder,
+  isLink,
+  listFolder,
+} from './folder.ts';
 import {
   type BackupLayout,
   backupOfCompanion,
@@ -115,7 +123,7 @@ function findSkipReason(
     : `companion file of ${writer}`;
 }
 
-/** Expands one operand. It descends into the subfolders of a layout, and into no others. */
+/** Expands one operand. It descends into dated subfolders and those of gardener, and into no others. */
 export async function listBackups(path: string, options: ListOptions, context: Context): Promise<BackupList> {
   try {
     const { folder, object } = await locate(path, context);
@@ -131,9 +139,12 @@ export async function listBackups(path: string, options: ListOptions, context: C
   }
 }
 
+/** A folder of which a caller has removed entries. It passes the runs that it has found among all of them. */
+type SiftedFolder = Folder & { runNames?: ReadonlySet<string> };
+
 /** Expands a folder that is not a data directory. Throws `io.` and `s3.` errors. */
 export async function listFolderBackups(
-  folder: Folder,
+  folder: SiftedFolder,
   options: ListOptions,
   context: Context,
 ): Promise<BackupList> {
@@ -181,11 +192,17 @@ interface Walk {
 }
 
 /** `parents` are the names of the folders between the operand and the entries. */
-async function addFolder(list: BackupList, folder: Folder, parents: string[], walk: Walk): Promise<void> {
+async function addFolder(
+  list: BackupList,
+  folder: SiftedFolder,
+  parents: string[],
+  walk: Walk,
+): Promise<void> {
   const { layout } = folder;
   walk.added.set(identifyFolder(folder.path), folder.path);
   const countBefore = list.backups.length;
   const directories: FolderEntry[] = [];
+  const files: FolderEntry[] = [];
   const deltaCount = folder.entries.filter(({ name }) => isDelta(name)).length;
   if (deltaCount > 0) {
     const reason = `${plural(deltaCount, 'delta')} of gardener, which etcdkit does not read`;
@@ -199,7 +216,10 @@ async function addFolder(list: BackupList, folder: Folder, parents: string[], wa
     if (known !== undefined) list.skipped.push({ path, reason: known, isKnown: true });
     else if (entry.isDirectory) directories.push(entry);
     else if (reason) list.skipped.push({ path, reason });
-    else list.backups.push({ path, sizeBytes, modifiedMs });
+    else {
+      files.push(entry);
+      list.backups.push({ path, sizeBytes, modifiedMs });
+    }
   }
   const expected = layout?.folder?.backup;
   const isLost = list.backups.length === countBefore && folder.entries.every(({ name }) => name !== expected);
@@ -211,6 +231,7 @@ async function addFolder(list: BackupList, folder: Folder, parents: string[], wa
 
   for (const lost of backupsLostBesideCompanions(folder, walk)) list.backups.push(lost);
 
+  const runNames = folder.runNames ?? findRunNames({ ...folder, entries: [...files, ...directories] });
   const queue = withLinksLast(folder, directories);
   while (queue.length > 0) {
     const batch = queue.splice(0, LISTINGS_AT_ONCE);
@@ -222,21 +243,33 @@ async function addFolder(list: BackupList, folder: Folder, parents: string[], wa
       const [path, subfolder] = [paths[i]!, inner[i]];
       const first = walk.added.get(identifyFolder(path));
       if (first !== undefined) list.skipped.push({ path, reason: describeSameFolder(first), isKnown: true });
-      else if (subfolder?.layout) await addFolder(list, subfolder, [...parents, name], walk);
+      else if (subfolder?.layout && isGardenerFolder(name))
+        await addFolder(list, subfolder, [...parents, name], walk);
+      else if (subfolder && runNames.has(name) && holdsRun(name, subfolder))
+        await addRun(list, subfolder, [...parents, name], walk);
       // The folder of a backup is never skipped, even if it is unreadable or holds only a member.
-      else if (layoutOfFolder(name, []))
+      else if (isRunOfLayout(name) || (runNames.has(name) && !subfolder))
         list.backups.push(...backupsOfMember({ path, modifiedMs }, subfolder, walk.options));
       else list.skipped.push({ path, reason: 'directory' });
     }
   }
 }
 
+/** Adds a dated subfolder. One without a backup is a run that has failed, unless the operator has excluded its files. */
+async function addRun(list: BackupList, folder: Folder, parents: string[], walk: Walk): Promise<void> {
+  const [backupCount, skippedCount] = [list.backups.length, list.skipped.length];
+  await addFolder(list, folder, parents, walk);
+  const hasExcluded = list.skipped.slice(skippedCount).some(({ reason }) => reason === EXCLUDED);
+  if (list.backups.length === backupCount && !hasExcluded)
+    list.backups.push(describeLostRun(folder.path, parents.at(-1)!));
+}
+
 /** A folder is listed under its own name, and not under that of a link such as `latest`. */
 function withLinksLast({ path }: Folder, directories: readonly FolderEntry[]): FolderEntry[] {
-  const parent = identifyFolder(path);
-  const isLink = ({ name }: FolderEntry): boolean =>
-    identifyFolder(childPath(path, name)) !== childPath(parent, name);
-  return [...directories.filter((entry) => !isLink(entry)), ...directories.filter(isLink)];
+  const { own = [], links = [] } = Object.groupBy(directories, (entry) =>
+    isLink(path, entry) ? 'links' : 'own',
+  );
+  return [...own, ...links];
 }
 
 /** Returns the backups that are absent although their companions exist, as after a job that has failed halfway. */

@@ -55,6 +55,10 @@ export function readLocalEntry(path: string): FolderEntry {
 /** Returns the name that all paths of one folder share. */
 export const identifyFolder = (path: string): string => (isS3Url(path) ? path : resolveLinks(path));
 
+/** Returns whether an entry of the folder at `path` is a symbolic link. */
+export const isLink = (path: string, { name }: FolderEntry): boolean =>
+  identifyFolder(childPath(path, name)) !== childPath(identifyFolder(path), name);
+
 /** Returns the reason for skipping a further path of the folder at `first`. */
 export const describeSameFolder = (first: string): string => `the same folder as ${first}`;
 

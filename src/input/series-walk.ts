@@ -1,7 +1,6 @@
 /**
- * Finds the series of backups below a folder. A series is a folder with backups, together with the dated subfolders of
- * its layout. A folder with neither backups nor subfolders is a series too, so that a cluster that has lost its backups
- * is reported.
+ * Finds the folders of backups below a folder, each together with its dated subfolders. A folder with neither backups nor
+ * subfolders counts too, so that a cluster that has lost its backups is reported.
  */
 import { basename, join } from 'node:path';
 import { resolveLinks } from '../base/fs/directory.ts';
@@ -19,23 +18,22 @@ import {
   loadMatcher,
   type SkippedFile,
 } from './backup-list.ts';
+import { findRunNames, holdsRun, isRunOfLayout } from './dated-subfolders.ts';
 import { childPath, type FolderEntry } from './folder-entry.ts';
 import { describeSameFolder, type Folder, listFolder, readFolder } from './folder.ts';
 import {
   isBesideLayout,
   isGardenerFolder,
   layoutOfCompanion,
-  layoutOfFolder,
   parseGardenerName,
   reasonToSkip,
-  timeInName,
 } from '../backups/layouts.ts';
 import { isS3Url } from './s3/url.ts';
 
 export interface FoundSeries {
   /** Path below the root, or `.` for the root itself. */
   name: string;
-  /** Whether the walk has failed here, so that it may have missed other series. */
+  /** Whether the walk has failed here, so that it may have missed other folders. */
   isObstacle: boolean;
   list(): Promise<BackupList>;
 }
@@ -62,7 +60,7 @@ interface Visit {
   parents: readonly string[];
 }
 
-/** The series in one folder, and the subfolders that remain to be searched. */
+/** The backups in one folder, and the subfolders that remain to be searched. */
 interface Visited {
   series?: FoundSeries;
   below: Visit[];
@@ -70,7 +68,7 @@ interface Visited {
 
 const MEMBER_PARTS = [MEMBER_DIRECTORY, SNAP_DIRECTORY, WAL_DIRECTORY];
 
-/** Yields the series in the order of their names, and then those that only a link leads to. It lists only a few folders ahead of the caller. */
+/** Yields the folders in the order of their names, and then those that only a link leads to. It lists only a few folders ahead of the caller. */
 export async function* walkSeries(
   root: string,
   options: WalkOptions,
@@ -104,16 +102,18 @@ async function visit(at: Visit, walk: Walk): Promise<Visited> {
   const parents = isS3Url(path) ? [] : [...at.parents, resolveFolder(at)];
   if (parents.length > 0 && !claimFolder(at, parents.at(-1)!, walk)) return { below: [] };
   const folder = await readFolder(path, context);
+  const included = folder.entries.filter((entry) => isIncluded(toChild(at, entry, parents), walk));
+  const runNames = findRunNames({ path, entries: included });
   const entries: FolderEntry[] = [];
   const below: Visit[] = [];
-  for (const entry of folder.entries) {
-    const child = { path: childPath(path, entry.name), name: join(name, entry.name), parents };
-    const isExcluded = [entry.name, child.name, child.path].some((spelling) => walk.isExcluded(spelling));
-    if (isExcluded) options.onSkipped({ path: child.path, reason: EXCLUDED });
-    else if (!entry.isDirectory || (await isPartOfSeries(entry.name, folder, context))) entries.push(entry);
-    else if (entry.name.startsWith('.') || entry.name === 'lost+found')
-      options.onSkipped({ path: child.path, reason: 'hidden or system folder' });
-    else below.push(child);
+  for (const entry of included) {
+    const child = toChild(at, entry, parents);
+    const isRun = runNames.has(entry.name) && !folder.isMember;
+    const inner = isRun ? await listBelowRun(child, walk) : undefined;
+    if (inner || !entry.isDirectory || (await isPartOfParent(entry.name, folder, context)))
+      entries.push(entry);
+    else if (isSearched(child, walk)) below.push(child);
+    for (const subfolder of inner ?? []) below.push(subfolder);
   }
   const hasBackups = folder.isMember || entries.some((entry) => mayHoldBackup(entry));
   if (!hasBackups && below.length > 0) return { below };
@@ -121,10 +121,51 @@ async function visit(at: Visit, walk: Walk): Promise<Visited> {
   const list = (): Promise<BackupList> =>
     folder.isMember || (isBareRoot && folder.entries.length === 0)
       ? listBackups(path, options, context)
-      : listFolderBackups({ ...folder, entries }, options, context).catch((error: unknown) =>
+      : listFolderBackups({ ...folder, entries, runNames }, options, context).catch((error: unknown) =>
           failedList(path, error),
         );
   return { series: { name, isObstacle: isBareRoot, list }, below };
+}
+
+const toChild = ({ path, name }: Visit, entry: FolderEntry, parents: readonly string[]): Visit => ({
+  path: childPath(path, entry.name),
+  name: join(name, entry.name),
+  parents,
+});
+
+/** Returns false for an excluded entry, and reports it. */
+function isIncluded({ path, name }: Visit, walk: Walk): boolean {
+  const isExcluded = [basename(name), name, path].some((spelling) => walk.isExcluded(spelling));
+  if (isExcluded) walk.options.onSkipped({ path, reason: EXCLUDED });
+  return !isExcluded;
+}
+
+/** Returns false for a hidden folder, and reports it. */
+function isSearched({ path, name }: Visit, { options }: Walk): boolean {
+  const isHidden = basename(name).startsWith('.') || basename(name) === 'lost+found';
+  if (isHidden) options.onSkipped({ path, reason: 'hidden or system folder' });
+  return !isHidden;
+}
+
+/**
+ * Returns the folders in a dated subfolder, which may be other clusters. Returns undefined if it is not a run, or is
+ * unreadable: its own visit then reports that.
+ */
+async function listBelowRun(run: Visit, walk: Walk): Promise<Visit[] | undefined> {
+  const name = basename(run.name);
+  if (isRunOfLayout(name)) return [];
+  try {
+    const folder = await readFolder(run.path, walk.context);
+    if (!holdsRun(name, folder)) return undefined;
+    const parents = isS3Url(run.path) ? [] : [...run.parents, resolveFolder(run)];
+    return folder.entries
+      .filter((entry) => entry.isDirectory && !layoutOfCompanion(entry.name, folder.layout))
+      .map((entry) => toChild(run, entry, parents))
+      .filter((child) => isIncluded(child, walk) && isSearched(child, walk));
+  } catch (error) {
+    if (error instanceof ToolError && error.code !== 'interrupted') return undefined;
+    throw error;
+  }
 }
 
 /** Returns whether to search a local folder now. Otherwise it is skipped, or waits in `links`. */
@@ -154,16 +195,13 @@ function resolveFolder({ path, parents }: Visit): string {
 }
 
 /**
- * Returns whether a subfolder belongs to the series of its parent. Its content alone does not decide that, or clusters
- * that each have a folder with the files of one layout would become one series.
+ * Returns whether a subfolder that is not a run belongs to its parent. Its content alone does not decide that, or
+ * clusters that each have a folder with the files of one layout would be checked as one.
  */
-async function isPartOfSeries(name: string, parent: Folder, context: Context): Promise<boolean> {
+async function isPartOfParent(name: string, parent: Folder, context: Context): Promise<boolean> {
   if (parent.isMember) return MEMBER_PARTS.includes(name);
   if (layoutOfCompanion(name, parent.layout)) return true;
-  const isGardener = isGardenerFolder(name);
-  if (!isGardener && layoutOfFolder(name, [])) return true;
-  if (!isGardener && Number.isNaN(timeInName(name))) return isBesideLayout(name, parent.entries);
-  const names = (await listFolder(childPath(parent.path, name), context)).map((entry) => entry.name);
-  if (isGardener) return names.some((child) => isGardenerFolder(child) || parseGardenerName(child));
-  return layoutOfFolder(name, names) !== undefined;
+  if (!isGardenerFolder(name)) return isBesideLayout(name, parent.entries);
+  const entries = await listFolder(childPath(parent.path, name), context);
+  return entries.some((entry) => isGardenerFolder(entry.name) || parseGardenerName(entry.name));
 }

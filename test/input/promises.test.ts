@@ -75,6 +75,13 @@ test('refuses a folder of gardener, and names the later deltas below its parent'
   assert.match((await run('kv ls b')).stderr, /reading .*lacks the writes of 1 later delta/);
 });
 
+test('reads the newest dated subfolder of one job, but none of two jobs', async (t) => {
+  const runs = { 'a-20010908/z.db': OLD, 'a-20010909/a.db': NEW };
+  assert.match((await prepare(t, runs)('kv ls b')).stdout, / new$/m);
+  const mixed = await prepare(t, { ...runs, 'c-20010908/z.db': OLD, 'c-20010909/z.db': OLD })('kv ls b');
+  assert.deepEqual([mixed.exitCode, mixed.stdout], [1, '']);
+});
+
 const named = (day: number, over: Partial<BackupName> = {}): string =>
   backupName({ timeMs: Date.UTC(2020, 0, day), ...over });
 
