@@ -28,6 +28,9 @@ export interface NewestChoice<T> {
   doubts: Doubt[];
 }
 
+/** Files that have changed within this time were copied, and are in no order. */
+const COPY_MS_MAX = 1000;
+
 type File = ListedFile & DatedFile;
 
 function describeSeveral(all: readonly Series[]): string {
@@ -54,14 +57,22 @@ function describeFailedRun({ past, newest }: Series): string | undefined {
 }
 
 /** Checks a name that `backup` has not given against those of the other files. */
-function describeStrangeName({ path }: File, files: readonly File[]): string | undefined {
+function describeStrangeName(
+  { path, modifiedMs = NaN, sizeBytes }: File,
+  files: readonly File[],
+): string | undefined {
   if (FAILED_SUFFIX.test(path)) return `the newest file, ${path}, is marked as failed`;
   if (isOutsideLayout(path, files))
     return `the newest file, ${path}, is not named like the other backups, and may be an old copy`;
-  const later = isNamedAsBackup(path)
-    ? undefined
-    : files.find((file) => timeInName(file.path) > timeInName(path));
-  return later && `${path} was changed last, but ${later.path} has a later time in its name`;
+  if (isNamedAsBackup(path)) return undefined;
+  const later = files.find((file) => timeInName(file.path) > timeInName(path));
+  if (later) return `${path} was changed last, but ${later.path} has a later time in its name`;
+  // A link, such as `latest`, has the time and the size of its target.
+  const isSameFile = (file: File): boolean => file.modifiedMs === modifiedMs && file.sizeBytes === sizeBytes;
+  const isAsNew = (file: File): boolean =>
+    file.path !== path && !isSameFile(file) && Math.abs(modifiedMs - (file.modifiedMs ?? NaN)) < COPY_MS_MAX;
+  const twin = Number.isNaN(timeInName(path)) ? files.findLast(isAsNew) : undefined;
+  return twin && `${path} and ${twin.path} were written together, as by a copy, so the newest is unknown`;
 }
 
 /** Returns undefined if there is no file. */

@@ -51,7 +51,7 @@ interface Rule {
   /** Its mark in the name of a backup. */
   letter: string;
   reason: KeepReason;
-  periodOf(timeMs: number, index: number): number;
+  periodOf: (timeMs: number, index: number) => number;
 }
 
 /** Each rule keeps the first backup of its newest periods. For `keep`, each backup is a period. */

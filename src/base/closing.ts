@@ -9,8 +9,7 @@ export function closing<T extends { close(): void }>(resource: T): T & Disposabl
 }
 
 /** Returns a list that disposes of its items when it is disposed of. */
-export function disposableList<T extends Disposable>(): T[] & Disposable {
-  const items: T[] = [];
+export function disposableList<T extends Disposable>(...items: T[]): T[] & Disposable {
   return Object.assign(items, { [Symbol.dispose]: () => items.forEach((item) => item[Symbol.dispose]()) });
 }
 

@@ -42,9 +42,9 @@ export const backupCommand = defineOperation({
   summary: 'Store a verified snapshot in a directory or a bucket, and prune older ones',
   detail: [
     'Without --endpoints, it uses the etcd of this host.',
-    'Takes a backup from the healthy endpoint with the highest revision, verifies and compresses it in TMPDIR, stores it atomically under a dated name, and reads it back.',
+    'Takes a backup from the healthy endpoint with the highest revision, verifies it in TMPDIR, zeroes its free pages, compresses it, stores it atomically under a dated name, and reads it back.',
     'Only then does it prune. A backup stays if any --keep flag keeps it; without one, all stay. A run prunes only the backups of its source that were stored under the same --keep flags. For the others, run etcdkit backup prune.',
-    'If an included file cannot be read, or the endpoints have different histories, the backup is stored with -incomplete in its name, the run fails, and no unmarked backup is removed. If S3 does not confirm --sse, the mark is -unencrypted.',
+    'If an included file cannot be read or has the wrong encryption keys, or the endpoints have different histories, the backup is stored with -incomplete in its name, the run fails, and no unmarked backup is removed. If S3 does not confirm --sse, the mark is -unencrypted.',
     'To list the backups, run etcdkit backup ls. A folder that is named ls is ./ls.',
     'If the new backup has a lower revision than the previous one, or less than half of its keys, the run exits with 3. The backups before the latest and the deepest such fall are never pruned. Two jobs can safely run at once.',
     'If a member sends nothing for 5 minutes, or for --timeout, the next endpoint is tried.',

@@ -39,8 +39,9 @@ export const backupPruneCommand = defineOperation({
   callbacks: ['onPlan', 'onConfirm'],
   load: async () => (await import('./prune.ts')).backupPrune,
   text: resultText,
-  async run({ flags, context }, { perform, print }) {
-    const { signal } = await context();
+  async run(call, { perform, print }) {
+    const { flags } = call;
+    const { signal } = await call.context();
     const result = await perform({
       onPlan(plan) {
         if (!flags.yes || !flags.quiet) writeError(planText(plan));
