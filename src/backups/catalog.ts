@@ -92,7 +92,7 @@ function judgeSource(source: string | undefined, all: StoredBackup[], latestMs: 
       past,
       newest,
       falls,
-      openFall: newest && findOpenFall(falls, newest),
+      openFall: findOpenFall(falls, usable),
       rivals: groups.flatMap((other) => (other === backups ? [] : (other.findLast(isPast) ?? []))),
     };
   });

@@ -40,15 +40,19 @@ export function findDeepestFall<T extends Dated>(falls: ReadonlyArray<Fall<T>>):
 }
 
 /** A new id shows a restore. Without one, the cluster may only have grown again. */
-function isDataBack({ before, after }: Fall<Dated>, newest: Dated): boolean {
-  if (isFall({ before, after: newest })) return false;
-  return newest.clusterId !== after.clusterId || newest.keyCount >= REGROWN_SHARE_MIN * before.keyCount;
+function isDataBack({ before, after }: Fall<Dated>, later: Dated): boolean {
+  if (isFall({ before, after: later })) return false;
+  return later.clusterId !== after.clusterId || later.keyCount >= REGROWN_SHARE_MIN * before.keyCount;
 }
 
-/** Returns the deepest fall of the last seven days whose data is not back in the newest backup. */
-export function findOpenFall<T extends Dated>(falls: ReadonlyArray<Fall<T>>, newest: T): Fall<T> | undefined {
+/** Returns the deepest fall of the last seven days whose data no later backup has again. `backups` are the usable ones. */
+export function findOpenFall<T extends Dated>(
+  falls: ReadonlyArray<Fall<T>>,
+  backups: readonly T[],
+): Fall<T> | undefined {
   const isOpen = (fall: Fall<T>): boolean =>
-    newest.timeMs - fall.after.timeMs < OPEN_FALL_MS && !isDataBack(fall, newest);
+    backups.at(-1)!.timeMs - fall.after.timeMs < OPEN_FALL_MS &&
+    !backups.slice(backups.indexOf(fall.after)).some((later) => isDataBack(fall, later));
   return findDeepestFall(falls.filter(isOpen));
 }
 

@@ -81,6 +81,8 @@ const RANKS: Record<BackupMark, number> = {
   unchecked: 3,
 };
 
+const isGood = ({ mark }: StoredBackup): boolean => mark === 'good';
+
 /** Returns the rules as the name of a backup has them, such as `n7d14`. It is empty if there is none. */
 export function formatRules(rules: RetentionRules): string {
   return RULES.map(({ key, letter }) => (rules[key] === undefined ? '' : `${letter}${rules[key]}`)).join('');
@@ -109,6 +111,8 @@ export function planRetention(series: Series, rules: RetentionRules, scope: Rete
   for (const [reason, backups] of groups) if (reason) keep(reason, backups);
   const ruled = groups.get(undefined) ?? [];
   applyRules(ruled, rules, keep);
+  // A run that has failed removes no good backup. These do not grow in number meanwhile.
+  if (scope === 'own' && ruled.at(-1)?.mark !== 'good') keep('newest-is-marked', ruled.filter(isGood));
   pin(series, ruled, keep);
   return reasons;
 }
@@ -123,14 +127,8 @@ function applyRules(backups: readonly StoredBackup[], rules: RetentionRules, kee
     for (const rule of RULES)
       keep(rule.reason, selectFirstOfPeriods(competing, rule, rules[rule.key] ?? 0).filter(hasRank));
   }
-  const sinceGood = backups.slice(backups.findLastIndex(({ mark }) => mark === 'good') + 1);
+  const sinceGood = backups.slice(backups.findLastIndex(isGood) + 1);
   keep('first-marked', [sinceGood[0]]);
-  // These do not grow in number while the runs fail.
-  if (last.mark !== 'good')
-    keep(
-      'newest-is-marked',
-      backups.filter(({ mark }) => mark === 'good'),
-    );
 }
 
 /** Returns the first backup of each cluster id in each of the last `count` periods. */
@@ -148,13 +146,16 @@ function selectFirstOfPeriods(
 }
 
 /** Keeps what no rule can replace. The number of these backups grows only with the number of cluster ids. */
-function pin({ past, falls, rivals }: Series, ruled: readonly StoredBackup[], keep: Keep): void {
-  const isGood = ({ mark }: StoredBackup): boolean => mark === 'good';
+function pin({ past, falls, openFall, rivals }: Series, ruled: readonly StoredBackup[], keep: Keep): void {
   const isBundle = ({ extension }: StoredBackup): boolean => extension === '.tar.gz.age';
   for (const own of Map.groupBy(ruled.filter(isGood), (backup) => backup.rules).values())
     keep('included-files', [own.findLast(isBundle)]);
-  // The backup after the latest fall dates it. Without that one, the fall would stay open.
-  keep('fall', [falls.at(-1)?.before, falls.at(-1)?.after, findDeepestFall(falls)?.before]);
+  // Without the backup after it, a fall would move to a later one, or vanish with its pin.
+  const pinned = [falls.at(-1), findDeepestFall(falls), openFall];
+  keep(
+    'fall',
+    pinned.flatMap((fall) => [fall?.before, fall?.after]),
+  );
   for (const own of Map.groupBy(past.filter(isUsable), ({ clusterId }) => clusterId).values()) {
     const last = own.findLast(isGood) ?? own.at(-1);
     if (last !== ruled.at(-1)) keep('last-of-cluster', [last]);

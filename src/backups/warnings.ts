@@ -19,7 +19,7 @@ export function describeShortfall(path: string): string[] {
 /** Names both sides of the open fall, if there is one. */
 export function describeOpenFall({ openFall, newest }: Series): string | undefined {
   if (!openFall) return undefined;
-  return `${describeFall(openFall)}: ${openFall.before.path} is from before, and ${newest!.path} is the newest`;
+  return `${describeFall(openFall)} after ${openFall.before.path}, so that backup may have data that the newest one, ${newest!.path}, lacks`;
 }
 
 export function describeAltered({ path, sizeBytes, seal }: StoredBackup): string {

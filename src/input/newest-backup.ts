@@ -1,5 +1,6 @@
 /** Chooses the backup that stands for a folder of backups. */
 import { chooseNewest, type Doubt, type NewestChoice } from '../backups/newest.ts';
+import { describeShortfall } from '../backups/warnings.ts';
 import type { Context } from '../context.ts';
 import { RefusedError } from '../errors.ts';
 import { type BackupList, listBackups, type ListedBackup, looksLikeBackup } from './backup-list.ts';
@@ -30,13 +31,17 @@ export function chooseInList({ isFolder, backups }: BackupList): NewestChoice<Li
 }
 
 /** Throws `backup.choice` if a doubt rules out the newest backup of the folder for this use. */
-export function assertChosen(folder: string, doubts: readonly Doubt[], use: FolderUse): void {
+export function assertChosen(
+  folder: string,
+  doubts: readonly Doubt[],
+  use: FolderUse,
+  alternative = '',
+): void {
   const refused: ReadonlyArray<Doubt['kind']> = REFUSALS[use];
   const doubt = doubts.find(({ kind }) => refused.includes(kind));
   if (!doubt) return;
-  const canSelect = use === 'drill' && doubt.kind === 'several';
   throw new RefusedError('backup.choice', `cannot choose a backup in ${folder}: ${doubt.text}`, {
-    hint: `pass one backup instead of the folder${canSelect ? ', or select a series with --source' : ''}`,
+    hint: `pass one backup instead of the folder${alternative}`,
   });
 }
 
@@ -69,7 +74,7 @@ export async function takeNewestBackup(
   if (deltas !== undefined) doubts.push({ kind: 'suspect', text: deltas });
   assertChosen(folder, doubts, use);
   const choice = `${folder}: reading ${path}, ${count === 1 ? 'its only backup' : `the newest of ${count} backups`}`;
-  const warnings = doubts.map(({ text }) => text);
+  const warnings = [...doubts.map(({ text }) => text), ...describeShortfall(path)];
   context.notice?.([choice, ...warnings].join('; '), warnings.length > 0 ? undefined : 'routine');
   return path;
 }

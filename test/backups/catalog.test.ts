@@ -34,6 +34,7 @@ for (const [title, history, beforeRevision] of [
   ['a wiped cluster that has grown since', '50/100 1/0 60/60', 50],
   ['keys that are back', '50/100 51/0 60/95', undefined],
   ['a restore of the data', 'A50/100 A1/0 B60/60', undefined],
+  ['a wipe, its restore and a second wipe', 'A50/106 A1/0 B60/105 B70/105 A1/0', 70],
   ['a second, smaller loss', '50/100 9/10 1/0', 50],
 ] as const)
   test(`${beforeRevision ? 'has an' : 'has no'} open fall after ${title}`, () => {
@@ -45,7 +46,7 @@ test('doctor reports a loss until the running cluster has the data again', () =>
     listLosses(catalogOf(history), { clusterId, revision }).join();
   assert.equal(losses('A50/100', 0xan, 50), '');
   assert.match(losses('B50/100', 0xan, 1), /-r50-\S+ has revision 50, and this member only 1/);
-  assert.match(losses('A50/100 A1/0', 0xan, 2), /-r50-\S+ is from before, and \S+-r1-\S+ is the newest/);
+  assert.match(losses('A50/100 A1/0', 0xan, 2), /after \S+-r50-\S+ so that .* the newest one, \S+-r1-/);
   assert.equal(losses('A50/100 A1/0', 0xbn, 1e12), '');
   assert.match(losses('A50/100 A51/0', 0xan, 52), /key count fell/);
   assert.equal(losses('A50/100 B1/1 A51/100 B2/1', 0xbn, 2), '');

@@ -176,8 +176,8 @@ function* simulate(
   const wrongClockCount = events.filter(({ kind }) => kind === 'ahead').length * 4;
   const promisedMax = Object.values(nightly.rules).reduce((sum: number, periods) => sum + (periods ?? 0), 0);
   const own = world.files.filter((file) => isSameJob(file.job, nightly));
-  // A period with a restore has a first backup of each id, and four backups are pinned for falls and for alternation.
-  assert.ok(own.length <= promisedMax + 4 * idCount + 4 + wrongClockCount, `${own.length} files`);
+  // A period with a restore has a first backup of each id, and seven backups are pinned for falls and for alternation.
+  assert.ok(own.length <= promisedMax + 4 * idCount + 7 + wrongClockCount, `${own.length} files`);
 }
 
 test('years of jobs lose no promised backup, and a steady job stays bounded', async () => {
@@ -208,13 +208,13 @@ async function assertAgreement(t: TestContext, files: readonly File[], nowMs: nu
 
   assert.equal(verified.tooOld, listed.tooOld, files.map(({ path }) => path).join('\n'));
   const fallsOf = (warnings: string[]): string[] =>
-    warnings.filter((warning) => /is from before/.test(warning));
+    warnings.filter((warning) => /may have data that/.test(warning));
   assert.deepEqual(fallsOf(verified.warnings), fallsOf(listed.warnings));
   assert.equal(fallsOf(listed.warnings).length, open.length);
   const all = catalog(files.map((file) => ({ ...file, path: join(folder, file.path) })));
   for (const { newest: running, openFall } of all)
     assert.equal(
-      listLosses(all, running!).join().includes(`${openFall?.before.path} is from before`),
+      listLosses(all, running!).join().includes(`after ${openFall?.before.path}, so`),
       openFall !== undefined,
     );
 
@@ -224,10 +224,7 @@ async function assertAgreement(t: TestContext, files: readonly File[], nowMs: nu
         assert.ok(choice.includes(`${newestBackup!.path} of cluster`), choice);
   } else if (open.length > 0) {
     for (const choice of [drilled, restored])
-      assert.ok(
-        choice.endsWith(`${open[0]!.before} is from before, and ${newest.path} is the newest`),
-        choice,
-      );
+      assert.ok(choice.includes(`after ${open[0]!.before}, so`) && choice.includes(newest.path), choice);
     assert.ok(verified.inputs.every(({ next }) => !next.join().includes(`restore ${newest.path}`)));
   } else if (series!.backups.at(-1) === newest) {
     assert.deepEqual([verified.newestGood, drilled], [newest.path, newest.path]);

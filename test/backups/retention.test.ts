@@ -33,7 +33,16 @@ const CASES: Array<[title: string, history: string, expired: number[]]> = [
     '5/8 6/8 1/8 2/8 7/8 3/8 4/8 8/8 9/8',
     [0, 1, 2, 3, 6],
   ],
-  ['keeps the backup before the fall that lost the most keys', '1/90 2/9 3/9 4/4 5/9 6/9 7/9', [1, 4]],
+  [
+    'keeps the backup before the fall that lost the most keys',
+    '1/90 2/9 3/90 4/90 5/44 6/90 7/90 8/90',
+    [2, 5],
+  ],
+  [
+    'keeps the open fall beside a deeper and a later one',
+    `1/120${' 2/20'.repeat(9)} 6/22 2/0 1/0 1/0`,
+    [2, 3, 4, 5, 6, 7, 8, 9],
+  ],
   ['keeps both sides of a loss of most keys', '1/9 2/9 3/4 4/9 5/9 6/9', [0, 3]],
   ['ignores a loss of exactly half of the keys', '1/8 2/4 3/4 4/4', [0, 1]],
   ['keeps the first and the newest failed backups', '1/8 2/0! 3/0! 4/0! 5/0!', [2]],
@@ -61,6 +70,13 @@ for (const [title, history, expired] of CASES)
     assert.deepEqual(listExpired(reasonsOf(parseHistory(history), { keep: 2 })), expired);
     assert.ok(reasonsOf(parseHistory(history), {}).every(Boolean));
   });
+
+test('makes room on request although the last run has failed', () => {
+  assert.deepEqual(
+    listExpired(reasonsOf(parseHistory('1/8 2/8 3/8 4/8 5/8?'), { keep: 2 }, { scope: 'all' })),
+    [0, 1],
+  );
+});
 
 test('removes nothing of another cluster id whose job is not overdue', () => {
   const hours = [0, 24, 48, 49, 50, 51, 85];

@@ -24,6 +24,7 @@ const INPUTS = ['bad.db', 'bad.db.gz'];
 /** Commands that are not run, by the start of their name. `recover` is run: it calls the backup PARTIAL. */
 const EXCEPTIONS: Record<string, string> = {
   'db ': 'shows the pages and rows as they are stored, to examine damage',
+  'backup prune': 'reads only the names in a folder',
   'check disk': 'takes a directory to write to, and reads nothing',
   'member install': 'takes a restored data directory, and acts on the host',
 };

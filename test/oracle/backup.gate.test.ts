@@ -61,7 +61,8 @@ test('keeps and names the last backup from before all keys were deleted', { skip
   for (const [index, expected] of [3, 0, 0, 0, 0, 0, 0].entries()) {
     const { exitCode, stderr } = await runCommand(job);
     assert.equal(exitCode, expected, stderr);
-    assert.match(stderr, new RegExp(`the key count fell from 3 to 0, so\\s+\\S+${full}`));
+    const isNamed = new RegExp(`the key count fell from 3 to 0 \\w+\\s+\\S+${full}`).test(stderr);
+    assert.equal(isNamed, index < 3, `the warning lasts until there are three keys again: ${stderr}`);
     await ask(server, 'put', `/new-${index}`, 'v');
   }
   assert.deepEqual([readdirSync(folder)[0], readdirSync(folder).length], [full, 4]);

@@ -28,7 +28,7 @@ import { storeBackup } from './storing.ts';
 import { chooseMembers } from '../../client/member-choice.ts';
 import { type LeftOutPath, listMissingPaths, readIncludedFiles } from './included.ts';
 import { formatRules, listExpired, planRetention, type RetentionRules } from '../../backups/retention.ts';
-import { deriveSource, warnOfNewSeries } from './source.ts';
+import { chooseDefaultSource, warnOfNewSeries } from './source.ts';
 import type { SseOptions } from './sse.ts';
 import type { ConnectionOptions } from '../../ui/connection-flags.ts';
 import { flagText } from '../../ui/flags.ts';
@@ -144,7 +144,8 @@ export async function backup(
   const { packed } = packing;
   const failures = listShortfalls(choice.splits, leftOut, endpoint);
   if (fetched.keyFailure) failures.push(fetched.keyFailure);
-  const source = options.source ?? deriveSource(server, fetched.member);
+  const listed = toListedFiles(folder, entries);
+  const source = options.source ?? chooseDefaultSource(server, fetched.member, catalog(listed));
   const encrypted = included.size > 0 ? '.tar.gz.age' : '.db.gz.age';
   const extension = isEncrypted ? encrypted : '.db.gz';
   const mark = chooseMark(damage, failures);
@@ -156,7 +157,7 @@ export async function backup(
   if (shortfall) failures.push(shortfall);
 
   // A later time is in the future, so that this run removes no newer backup.
-  const all = catalog([...toListedFiles(folder, entries), { path, sizeBytes: packed.size }], timeMs);
+  const all = catalog([...listed, { path, sizeBytes: packed.size }], timeMs);
   const series = all.find(({ backups }) => backups.some((stored) => stored.path === path))!;
   const pruning = await removeBackups(
     destination,

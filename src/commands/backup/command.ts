@@ -46,7 +46,7 @@ export const backupCommand = defineOperation({
     'Only then does it prune. A backup stays if any --keep flag keeps it; without one, all stay. A run prunes only the backups of its source that were stored under the same --keep flags. For the others, run etcdkit backup prune.',
     'If an included file cannot be read or has the wrong encryption keys, or the endpoints have different histories, the backup is stored with -incomplete in its name, the run fails, and no unmarked backup is removed. If S3 does not confirm --sse, the mark is -unencrypted.',
     'To list the backups, run etcdkit backup ls. A folder that is named ls is ./ls.',
-    'If the new backup has a lower revision than the previous one, or less than half of its keys, the run exits with 3. The backups before the latest and the deepest such fall are never pruned. Two jobs can safely run at once.',
+    'If the new backup has a lower revision than the previous one, or less than half of its keys, the run exits with 3. No run prunes the backups around the latest such fall, or around the one that lost the most keys. Two jobs can safely run at once.',
     'If a member sends nothing for 5 minutes, or for --timeout, the next endpoint is tried.',
     'With --include, the result is a bundle, which needs --encrypt-to. Every command reads it as a backup, and restore --all-members unpacks the files below its output.',
   ],

@@ -20,7 +20,7 @@ const REASON_TEXTS: Record<KeepReason, string> = {
   monthly: 'monthly',
   'included-files': 'has the included files',
   fall: 'revision or key count fell',
-  'last-of-cluster': 'last of its id',
+  'last-of-cluster': 'last with its cluster id',
   'other-cluster': 'two clusters may share the source',
   'first-marked': 'first of the failed runs',
   'newest-is-marked': 'the last run failed',

@@ -32,7 +32,10 @@ export function backupText(result: BackupResult, prune: ShellText): string {
 function otherRulesLines({ otherRulesCount }: BackupResult, prune: ShellText): string {
   if (otherRulesCount === 0) return '';
   const count = plural(otherRulesCount, 'backup');
-  return stepLines(`Not pruned: ${count} with other rules or none. To apply these rules to all`, prune);
+  return stepLines(
+    `Not pruned: ${count} from runs with other --keep flags, or from an earlier release. Unless another job still keeps them, apply these flags to them too`,
+    prune,
+  );
 }
 
 function missingPathsLines({ missingPaths, output }: BackupResult): string {

@@ -14,22 +14,40 @@ const HASH_DIGITS = 8;
 /** Number of sources with a single backup from which a job is taken to change its source. */
 const SINGLE_SOURCES_MIN = 3;
 
+type Endpoints = Pick<EndpointOptions, 'endpoint' | 'fallbacks'>;
+
 /**
  * Returns a hash of the endpoints, whatever their order and scheme. A local endpoint is the same on every host, so the
  * name of the host is added. So is that of a sole member, because its cluster has the id of all others with default URLs.
  */
 export function deriveSource(
-  { endpoint, fallbacks = [] }: Pick<EndpointOptions, 'endpoint' | 'fallbacks'>,
-  { members }: Pick<HealthyMember, 'members'>,
+  { endpoint, fallbacks = [] }: Endpoints,
+  soleName: string,
   host = hostname(),
 ): string {
   const parsed = [endpoint, ...fallbacks].map(parseEndpoint);
   const addresses = parsed.map(({ to }) => ('path' in to ? to.path : `${to.host}:${to.port}`));
   // The authority of a socket is `localhost`.
   const isLocal = parsed.some(({ authority }) => isLoopbackUrl(`http://${authority}`));
-  const place = isLocal ? [host, members.length === 1 ? members[0]!.name : ''] : [];
-  const parts = [...[...new Set(addresses)].sort(), ...place];
+  const parts = [...[...new Set(addresses)].sort(), ...(isLocal ? [host, soleName] : [])];
   return createHash('sha256').update(parts.join('\n')).digest('hex').slice(0, HASH_DIGITS);
+}
+
+/**
+ * Returns the default source. A wipe or a restore can leave one member of several, and a sole member can get peers. The
+ * job then continues the series that it had before, or it would not see a fall.
+ */
+export function chooseDefaultSource(
+  server: Endpoints,
+  { members, clusterId }: Pick<HealthyMember, 'members' | 'clusterId'>,
+  stored: readonly Series[],
+): string {
+  const names = members.map(({ name }) => name);
+  const soleNames = names.length === 1 ? [...names, ''] : ['', ...names];
+  const sources = soleNames.map((name) => deriveSource(server, name));
+  const known = sources.flatMap((source) => stored.filter((series) => series.source === source));
+  const ofCluster = known.filter(({ past }) => past.some((backup) => backup.clusterId === clusterId));
+  return findNewestOfAll(ofCluster)?.source ?? known[0]?.source ?? sources[0]!;
 }
 
 /** Returns the warnings for the first backup of a source. `all` includes its series. */

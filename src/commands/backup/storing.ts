@@ -40,7 +40,10 @@ export async function storeBackup(
     if (error.code === 'backup.unencrypted')
       return { path: await store(name.mark === 'good' ? 'unencrypted' : name.mark, true), shortfall: error };
     if (error.code !== 'io.no-space') throw error;
-    const hint = step('to make room, keep fewer backups', pruneCommand(folder, name.source, rules));
+    const hint = step(
+      'to make room, prune with these counts or with lower ones',
+      pruneCommand(folder, name.source, rules),
+    );
     throw new ToolError(error.code, error.message, { hint, cause: error });
   }
 }

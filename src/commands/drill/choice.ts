@@ -39,7 +39,8 @@ export async function chooseBackup(
   const choice = chooseNewest(list.backups, Date.now());
   if (!choice) throw noBackupError(list);
   const { newest, doubts } = list.isFolder ? choice : { ...choice, doubts: [] };
-  assertChosen(operand, doubts, 'drill');
+  const canSelect = source === undefined && doubts[0]?.kind === 'several';
+  assertChosen(operand, doubts, 'drill', canSelect ? `, or select a series with ${flagText('source')}` : '');
   if (list.backups.length > 1)
     context.notice?.(
       `${operand}: using the newest of ${list.backups.length} backups, ${newest.path}`,

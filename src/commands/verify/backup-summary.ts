@@ -103,9 +103,9 @@ export function summarizeBackups(checked: readonly CheckedBackup[], options: Sum
     ({ identity, path }) => identity !== newestGood!.identity && !isOfSameRound(path, newestGood!.path),
   );
   const own = series.find(({ backups }) => backups.some(({ path }) => path === newestGood?.path));
-  const previousGood = comparable.find(
-    ({ path }) => !own || own.backups.some((stored) => stored.path === path),
-  );
+  const isOwn = ({ path }: CheckedBackup): boolean =>
+    own?.backups.some((stored) => stored.path === path) ?? false;
+  const previousGood = comparable.find(isOwn) ?? comparable[0];
   const inState = (wanted: BackupState): CheckedBackup[] => byTime.filter(({ state }) => state === wanted);
   const backups = BACKUP_STATES.flatMap(inState);
   const newestMs = findDataTimeMs(newest?.modifiedMs ?? -Infinity, newest?.kubernetes);

@@ -2,7 +2,7 @@
 import { escapeControls } from '../../base/text/go-text.ts';
 import { humanizeBytes, plural, withCommas } from '../../base/text/humanize.ts';
 import { timeText } from '../../base/text/time.ts';
-import { findDataTimeMs } from '../../backups/age.ts';
+import { findDataTimeMs, isTooOld } from '../../backups/age.ts';
 import { countsAsDamage } from '../../check/outcome.ts';
 import { inOrderOfTime } from '../../backups/order.ts';
 import { isNamedAsBackup } from '../../backups/layouts.ts';
@@ -125,7 +125,9 @@ export function backupCountLine(result: VerifyResult): string {
     count('unchecked') > 0 ? `, ${count('unchecked')} unchecked` : '',
     count('foreign') > 0 ? `, ${count('foreign')} of another cluster` : '',
     count('missing') > 0 ? `; ${plural(count('missing'), 'path')} without a backup` : '',
-    result.tooOld && result.newest !== null ? '; the newest is too old' : '',
+    result.tooOld && result.newest !== null
+      ? `; ${isNewestOld(result) ? 'the newest' : 'one series'} is too old`
+      : '',
     '\n',
   ].join('');
 }
@@ -153,15 +155,21 @@ export function noticeLines(
   ];
 }
 
-function describeAge({ inputs, newest, checkedAt, maxAgeMs }: VerifyResult, limit: string): string {
+/** Returns whether the newest of all backups is too old. Otherwise only that of another series can be. */
+function isNewestOld(result: VerifyResult): boolean {
+  const time = findJudgedTime(result, result.newest);
+  const limit = { nowMs: Date.parse(result.checkedAt), maxAgeMs: result.maxAgeMs ?? undefined };
+  return isTooOld(time === null ? undefined : Date.parse(time), limit);
+}
+
+function describeAge(result: VerifyResult, limit: string): string {
+  const { inputs, newest, checkedAt, maxAgeMs } = result;
   const input = inputs.find(({ path }) => path === newest);
   if (!input) return `there is no backup within ${limit}`;
+  if (!isNewestOld(result)) return `a series has no usable backup within ${limit}`;
   const backup = `the newest backup, ${input.path} of ${timeText(input.modifiedAt!)}`;
   const isFileOld = Date.parse(checkedAt) - Date.parse(input.modifiedAt!) > maxAgeMs!;
   if (isFileOld) return `${backup}, is older than ${limit}`;
-  const lastWriteAt = input.kubernetes?.lastWriteAt;
-  const isDataOld = lastWriteAt && Date.parse(checkedAt) - Date.parse(lastWriteAt) > maxAgeMs!;
-  if (!isDataOld) return `a series has no usable backup within ${limit}`;
-  const lastWrite = timeText(lastWriteAt);
+  const lastWrite = timeText(input.kubernetes!.lastWriteAt!);
   return `${backup}, has data that is older than ${limit}: Kubernetes last wrote to it at about ${lastWrite}`;
 }

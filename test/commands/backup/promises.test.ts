@@ -152,7 +152,7 @@ test('counts the backups with other rules, and prints the command that prunes th
   const { stdout } = await runCommand(['backup', 'b', '--keep=1', '--keep-daily=1', ...flags], { directory });
   assert.match(
     stdout,
-    /2 backups with other rules.*\n +etcdkit backup prune b --source job --keep 1 --keep-daily 1\n/,
+    /2 backups from runs with other[^]*\n +etcdkit backup prune b --source job --keep 1 --keep-daily 1\n/,
   );
 });
 
@@ -310,7 +310,7 @@ test('keeps the last full backup for 3N runs after a wipe, while the cluster gro
     source.revision += 2;
     const { output: path, failure, warnings } = await run(source, folder, { keep });
     assert.equal(failure, null);
-    if (later.length === 0) assert.ok(warnings.join().includes(`${full.output} is from before`));
+    if (later.length === 0) assert.ok(warnings.join().includes(`after ${full.output}, so`));
     later.push(path);
   }
   const paths = readdirSync(folder).map((name) => join(folder, name));

@@ -1,11 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { deriveSource } from '../../../src/commands/backup/source.ts';
+import { catalog } from '../../../src/backups/catalog.ts';
+import { chooseDefaultSource, deriveSource } from '../../../src/commands/backup/source.ts';
+import { backupName } from '../../support/backup-names.ts';
 
-function sourceOf(endpoints: string, host: string, names = 'a b c'): string {
+function sourceOf(endpoints: string, host: string, soleName = ''): string {
   const [endpoint = '', ...fallbacks] = endpoints.split(',');
-  const members = names.split(' ').map((name) => ({ id: 1n, name, clientUrls: [] }));
-  return deriveSource({ endpoint, fallbacks }, { members }, host);
+  return deriveSource({ endpoint, fallbacks }, soleName, host);
 }
 
 test('gives remote endpoints one source on every host, in any order and spelling', () => {
@@ -25,6 +26,20 @@ test('gives a local endpoint another source on each host, and for each sole memb
   ]) {
     assert.notEqual(sourceOf(endpoint, 'cp1'), sourceOf(endpoint, 'cp2'));
     assert.notEqual(sourceOf(endpoint, 'cp1', 'shop'), sourceOf(endpoint, 'cp1', 'blog'));
-    assert.equal(sourceOf(endpoint, 'cp1', 'a b c'), sourceOf(endpoint, 'cp1', 'a b d'));
   }
+});
+
+test('continues the series of a cluster that has lost its peers or got some, and no other', () => {
+  const choose = (names: string, ...sources: string[]): string => {
+    const members = names.split(' ').map((name) => ({ id: 1n, name, clientUrls: [] }));
+    const stored = catalog(sources.map((source, timeMs) => ({ path: backupName({ source, timeMs }) })));
+    return chooseDefaultSource({ endpoint: '127.0.0.1:2379' }, { members, clusterId: 7n }, stored);
+  };
+  const [several, sole] = [choose('a b c'), choose('a')];
+  assert.equal(choose('a b d'), several);
+  assert.deepEqual(
+    [choose('a', several), choose('a b', sole), choose('a', sole, several)],
+    [several, sole, several],
+  );
+  assert.notEqual(choose('b', sole), sole);
 });

@@ -62,8 +62,8 @@ test('fails if the server has other data than the backup', async (t) => {
   const folder = new Folder(t);
   const change = `fs.writeFileSync(process.argv[1], fs.readFileSync(process.argv[1], 'latin1').replaceAll('val5', 'valX'), 'latin1')`;
   const steps = [
-    `${process.execPath} -e "${change}" "\${2#*=}/member/snap/db"`,
-    `exec ${ownCommand().join(' ')} serve --no-lock "$@"`,
+    `"${process.execPath}" -e "${change}" "\${2#*=}/member/snap/db"`,
+    `exec "${ownCommand().join('" "')}" serve --no-lock "$@"`,
   ];
   writeFileSync(folder.path('etcd'), `#!/bin/sh\n${steps.join('\n')}\n`, { mode: 0o755 });
   const { stderr } = await folder.runKeeping('drill backup.db --etcd ./etcd', { exitCode: 1 });

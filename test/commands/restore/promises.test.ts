@@ -1,6 +1,6 @@
 /** The promises of `restore`, on files of real etcd. */
 import assert from 'node:assert/strict';
-import { existsSync, mkdirSync, statSync, utimesSync } from 'node:fs';
+import { readFileSync, existsSync, mkdirSync, statSync, utimesSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { test } from 'node:test';
 import { MemorySource, openFile } from '../../../src/base/fs/source.ts';
@@ -349,7 +349,9 @@ test('restore unpacks included files privately, and not over earlier ones', asyn
   const bundle = fixture(
     'stored/0.2.0/backups/etcd-20270105T112655.162Z-871adb24a2d760ef-r10-k6-28d12029.tar.gz.age',
   );
-  const line = `restore ${bundle} --identity ${fixture('stored/age-key.txt')} --all-members`;
+  folder.write('bundle.tar.gz.age', readFileSync(bundle));
+  folder.write('key.txt', readFileSync(fixture('stored/age-key.txt')));
+  const line = 'restore bundle.tar.gz.age --identity key.txt --all-members';
   folder.write(`used/${key}`, 'earlier');
   await folder.runKeeping(`${line} used`, { exitCode: 4 });
   await folder.run(`${line} out`);
