@@ -177,6 +177,13 @@ test('restore, recover, diff and hashkv get the same state, and change no input'
   assert.equal(await hash(`m --backups ${names.get(16)}`), await hash(names.get(16)!));
 });
 
+test('restore and recover take a point that a backup has compacted from an earlier one', async (t) => {
+  const { folder, assertState } = await setUp(t);
+  await folder.run('recover last.db --until 13 --backups b -o out.db');
+  await folder.run('restore last.db --until 13 --backups b --data-dir out --bump-revision 0');
+  for (const output of ['out.db', 'out/member/snap/db']) await assertState(output, 13);
+});
+
 test('recover with --backups reads its further inputs too', async (t) => {
   const { folder } = await setUp(t);
   const { stdout } = await folder.run('recover m last.db --until 18 --backups b --json');

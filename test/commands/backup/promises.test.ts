@@ -1,6 +1,6 @@
 /** The promises of `backup`: what it stores, and what it prunes. */
 import assert from 'node:assert/strict';
-import { readdirSync, readFileSync, statSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { ToolError } from '../../../src/errors.ts';
@@ -322,6 +322,14 @@ test('warns of a stored backup with a later time', async (t) => {
   const { warnings, failure, keptCount } = await run(await startBackupSource(t), folder, { source: 'job' });
   assert.deepEqual([failure, keptCount], [null, 2]);
   assert.match(warnings.join(), /check the clock/);
+});
+
+test('keeps its own backup beside one from a clock that is slightly ahead', async (t) => {
+  const source = await startBackupSource(t);
+  const ahead = backupName({ timeMs: Date.now() + 4 * 60_000, rules: 'n1', revision: 5, keyCount: 4 });
+  const folder = folderWith(t, ahead);
+  const { output } = await run(source, folder, { source: 'job' });
+  assert.ok(existsSync(output));
 });
 
 test('stores a backup on a file system that refuses chmod', async (t) => {
