@@ -4,7 +4,7 @@ import { hintSteps, step } from '../base/text/step.ts';
 import { findMemberDir } from '../datadir/paths.ts';
 import { ToolError } from '../errors.ts';
 import { isLocalDirectory } from '../input/operand.ts';
-import { formatUntil, parseUntil } from '../replay/until-text.ts';
+import { formatUntil, parseUntil } from '../recovery/evidence/until-text.ts';
 import { findBackupsOfMember } from '../host/member-backups.ts';
 import type { CommandLine } from './argv.ts';
 

@@ -7,7 +7,7 @@ import { knownPrefixOf, type RegistryKey, registryRoot, splitAtPrefix } from '..
 import { apiGroup } from '../format/kube/resources.ts';
 import { decodeKubeHead } from '../format/kube/value.ts';
 import type { KeyDirectory, KeyEntry } from '../store/mvcc/key-directory.ts';
-import type { State } from '../recovery/state.ts';
+import type { State } from '../state/state.ts';
 
 const PREFIXES_SHOWN = 5;
 

@@ -17,7 +17,7 @@ import type { OpenedInput } from '../input/input.ts';
 import { type InputFiles, listMemberFiles, parseSnapIndex } from '../input/member-files.ts';
 import { schemaOfBolt } from '../datadir/schema-reader.ts';
 import { readRevisionWithBumps } from '../datadir/summary.ts';
-import { scanLastPosition } from '../replay/last-position.ts';
+import { scanLastPosition } from '../recovery/evidence/last-position.ts';
 import { BoltView } from '../store/backend/bolt-view.ts';
 import { openDatabase } from '../store/database.ts';
 import { EMPTY_STORE_REVISION, hasHugeRevision, newestRevision } from '../store/mvcc/newest-revision.ts';
@@ -26,7 +26,7 @@ import { originOf } from '../store/schema/origin.ts';
 import { assertUndamaged } from '../check/undamaged.ts';
 import { ignoreDataError } from '../errors.ts';
 import { readWal } from '../datadir/wal-reading.ts';
-import { planMember } from '../recovery/member-state.ts';
+import { planMember } from '../state/member-state.ts';
 
 /** The highest revision that a file or directory of the old cluster can have reached. */
 export interface OldRevision {

@@ -1,7 +1,7 @@
 /** Reads the metadata buckets: members, users, alarms and other fields stored alongside the keys. */
 import type { Context } from '../context.ts';
 import type { FindingSink } from '../errors.ts';
-import { readState } from '../recovery/state.ts';
+import { readState } from '../state/state.ts';
 import { schemaRows } from '../store/backend/stored-rows.ts';
 import type { Row } from '../store/schema/rows.ts';
 import { decodeSchema, type SchemaState } from '../store/schema/state.ts';

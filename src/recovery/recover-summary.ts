@@ -4,7 +4,7 @@ import { andMore, plural } from '../base/text/humanize.ts';
 import { argument, sh, type ShellText } from '../base/text/shell.ts';
 import type { Audit } from './audit/audit.ts';
 import type { WalEnds } from './audit/end.ts';
-import type { RecoveryPlan } from './plan.ts';
+import type { RecoveryPlan } from './planner/plan.ts';
 import {
   type AffectedGroup,
   type AffectedKey,
@@ -12,11 +12,11 @@ import {
   LOSS_KINDS,
   type SourceCount,
   UNCERTAINTIES,
-} from '../replay/losses.ts';
-import { appendRange, countRevisions, type RevisionRange, subtractRanges } from '../replay/ranges.ts';
+} from './evidence/losses.ts';
+import { appendRange, countRevisions, type RevisionRange, subtractRanges } from './evidence/ranges.ts';
 import { isEdited, type Origin, type OriginFacts } from '../store/schema/origin.ts';
 import type { Version } from '../store/versions.ts';
-import type { RecoveryBaseKind } from './claim.ts';
+import type { RecoveryBaseKind } from './evidence/claim.ts';
 
 /** The outcome of a recovery. */
 export interface RecoverReport

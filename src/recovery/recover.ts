@@ -33,12 +33,17 @@ import { listMemberFiles, mayHoldData } from '../input/member-files.ts';
 import { isS3Url } from '../input/s3/url.ts';
 import { schemaOfView } from '../datadir/schema-reader.ts';
 import { type Audit, auditResult } from './audit/audit.ts';
-import { InputFacts } from './facts.ts';
-import { RecoveryInputs } from './inputs/inputs.ts';
-import { DifferentHistories } from './pages/record-set.ts';
-import { type PlannerOptions, planRecovery, type RecoveryOptions, type RecoveryPlan } from './plan.ts';
-import { type AffectedKey, distinct, groupByUncertainty, type Loss, LOSS_KINDS } from '../replay/losses.ts';
-import { describeRanges, subtractRanges } from '../replay/ranges.ts';
+import { InputFacts } from './evidence/facts.ts';
+import { RecoveryInputs } from './planner/inputs/inputs.ts';
+import { DifferentHistories } from './planner/pages/record-set.ts';
+import {
+  type PlannerOptions,
+  planRecovery,
+  type RecoveryOptions,
+  type RecoveryPlan,
+} from './planner/plan.ts';
+import { type AffectedKey, distinct, groupByUncertainty, type Loss, LOSS_KINDS } from './evidence/losses.ts';
+import { describeRanges, subtractRanges } from './evidence/ranges.ts';
 import type { BackendView } from '../store/backend/backend.ts';
 import { Overlay } from '../store/backend/overlay.ts';
 import { viewSource } from '../store/rewrite.ts';
@@ -55,7 +60,7 @@ import {
   type KnownLosses,
 } from './recover-summary.ts';
 import { writeBackup, type WrittenBackup } from '../output/write-backup.ts';
-import { openRunningCopy } from '../output/running-copy.ts';
+import { openRunningCopy } from '../output/capture/running-copy.ts';
 
 /** A smaller file, such as the token of k3s, cannot hold a page of keys. */
 const STRAY_BYTES_MAX = 4096;

@@ -7,7 +7,7 @@ import type { Disk } from '../base/fs/disk.ts';
 import { UsageError } from '../errors.ts';
 import { addressOf } from '../format/urls.ts';
 import { DEFAULT_CLUSTER, DEFAULT_NAME, DEFAULT_PEER_URLS, DEFAULT_TOKEN } from '../datadir/cluster-plan.ts';
-import type { Until } from '../replay/until.ts';
+import type { Until } from '../recovery/evidence/until.ts';
 import type { EngineName } from '../store/backend/engine-name.ts';
 import type { SupportedVersion } from '../store/versions.ts';
 import type { ServerLog } from './log.ts';

@@ -1,7 +1,7 @@
 /** Builds a command line from that of the running command. */
 import { argument, option, sh, type ShellText } from '../base/text/shell.ts';
-import { formatUntil } from '../replay/until-text.ts';
-import type { Until } from '../replay/until.ts';
+import { formatUntil } from '../recovery/evidence/until-text.ts';
+import type { Until } from '../recovery/evidence/until.ts';
 
 /** Flags that shape only the output of one run. */
 const NOT_REPEATED = ['verbose', 'quiet', 'json', 'write-out'];

@@ -1,7 +1,7 @@
 /** Opens the state that the options of a reading function select. */
 import type { Context } from '../context.ts';
 import { throwDamage } from '../errors.ts';
-import { readState, type State, type StateOptions } from '../recovery/state.ts';
+import { readState, type State, type StateOptions } from '../state/state.ts';
 import type { DamageOptions, RunOptions } from './options.ts';
 import { assertPointFor, readUntil } from './until.ts';
 

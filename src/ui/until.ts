@@ -1,7 +1,7 @@
 /** Reads the value of `--until`. */
 import type { Context } from '../context.ts';
-import { parseUntil } from '../replay/until-text.ts';
-import type { Until } from '../replay/until.ts';
+import { parseUntil } from '../recovery/evidence/until-text.ts';
+import type { Until } from '../recovery/evidence/until.ts';
 import { UsageError } from '../errors.ts';
 import { contradiction, flagText } from './flags.ts';
 

@@ -11,7 +11,7 @@ import { defrag } from '../../src/commands/defrag/defrag.ts';
 import { editDatabase } from '../../src/commands/edit/edit.ts';
 import { OutputFile } from '../../src/output/file.ts';
 import { recover } from '../../src/recovery/recover.ts';
-import { fetchSnapshot } from '../../src/output/fetch.ts';
+import { fetchSnapshot } from '../../src/output/capture/fetch.ts';
 import { writeMetricsFile } from '../../src/output/metrics-file.ts';
 import { restoreSnapshot } from '../../src/commands/restore/restore.ts';
 import type { RestoreRequest } from '../../src/commands/restore/request.ts';

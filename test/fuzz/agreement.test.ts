@@ -6,7 +6,7 @@ import { MemorySource } from '../../src/base/fs/source.ts';
 import { verify } from '../../src/check/verify.ts';
 import { plainContext } from '../../src/context.ts';
 import { saveSnapshot } from '../../src/commands/save/stopped-member.ts';
-import { LenientView } from '../../src/replay/lenient-view.ts';
+import { LenientView } from '../../src/state/lenient-view.ts';
 import { RecordView } from '../../src/store/mvcc/record.ts';
 import { assertLog } from '../check/directories.ts';
 import { damage, flipBit, type Random, randomFor, type Run } from '../support/mutate.ts';

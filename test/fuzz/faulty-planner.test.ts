@@ -2,9 +2,9 @@
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import type { WalEntry } from '../../src/datadir/effective-wal.ts';
-import { InputDatabase } from '../../src/recovery/inputs/database.ts';
-import { RecoveryInputs } from '../../src/recovery/inputs/inputs.ts';
-import { type AppliedPoint, MergedWal, type TailRule } from '../../src/recovery/inputs/merged-wal.ts';
+import { InputDatabase } from '../../src/recovery/planner/inputs/database.ts';
+import { RecoveryInputs } from '../../src/recovery/planner/inputs/inputs.ts';
+import { type AppliedPoint, MergedWal, type TailRule } from '../../src/recovery/planner/inputs/merged-wal.ts';
 import { isFull } from '../support/tier.ts';
 import { runTries } from './simulation/tries.ts';
 

@@ -13,7 +13,7 @@ import { requireLocalPath } from '../../src/input/operand.ts';
 import { hashkv } from '../../src/commands/hashkv/hashkv.ts';
 import { restoreSnapshot } from '../../src/commands/restore/restore.ts';
 import { verifySnapshot } from '../../src/check/verify-input.ts';
-import { readState } from '../../src/recovery/state.ts';
+import { readState } from '../../src/state/state.ts';
 import { tarEntry, TAR_END, tarOf } from '../support/archives.ts';
 import { withVariables } from '../support/command.ts';
 import { fixture, readFixture } from '../support/fixtures.ts';

@@ -7,7 +7,7 @@ import { test } from 'node:test';
 import { verify } from '../../src/check/verify.ts';
 import { plainContext } from '../../src/context.ts';
 import { hashkv } from '../../src/commands/hashkv/hashkv.ts';
-import { fetchSnapshot } from '../../src/output/fetch.ts';
+import { fetchSnapshot } from '../../src/output/capture/fetch.ts';
 import { selfSigned } from '../support/authority.ts';
 import { differingRows, readDatabaseRows } from '../support/database-rows.ts';
 import { scratch } from '../support/scratch.ts';

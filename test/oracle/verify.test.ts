@@ -11,7 +11,7 @@ import { Pacer } from '../../src/base/work/pacer.ts';
 import type { StartReport } from '../../src/check/report.ts';
 import { verify } from '../../src/check/verify.ts';
 import { scratch } from '../support/scratch.ts';
-import { planMember } from '../../src/recovery/member-state.ts';
+import { planMember } from '../../src/state/member-state.ts';
 import { openInput } from '../../src/input/input.ts';
 import { plainContext } from '../../src/context.ts';
 import { OracleError, VERSIONS, ask, runLoad, skipReason } from './etcd.ts';

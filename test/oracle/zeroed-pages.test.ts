@@ -11,7 +11,7 @@ import { keyValue } from '../../src/format/proto/mvccpb.ts';
 import { plainContext } from '../../src/context.ts';
 import { recover } from '../../src/recovery/recover.ts';
 import { restoreSnapshot } from '../../src/commands/restore/restore.ts';
-import { includesRevision, type RevisionRange } from '../../src/replay/ranges.ts';
+import { includesRevision, type RevisionRange } from '../../src/recovery/evidence/ranges.ts';
 import { BoltView } from '../../src/store/backend/bolt-view.ts';
 import { RecordView } from '../../src/store/mvcc/record.ts';
 import { type Random, randomFor } from '../support/mutate.ts';

@@ -7,7 +7,7 @@ import { Pacer } from '../../src/base/work/pacer.ts';
 import { verify } from '../../src/check/verify.ts';
 import { plainContext } from '../../src/context.ts';
 import { CorruptError } from '../../src/errors.ts';
-import { fetchSnapshot } from '../../src/output/fetch.ts';
+import { fetchSnapshot } from '../../src/output/capture/fetch.ts';
 import { openDatabase } from '../../src/store/database.ts';
 import { editFile } from '../../src/store/new-file.ts';
 import { buildDatabase, put, sealed } from '../store/database-builder.ts';

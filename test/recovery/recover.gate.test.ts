@@ -34,7 +34,7 @@ import { liveAt, versionsIn } from '../support/recovery-truth.ts';
 import { scratch } from '../support/scratch.ts';
 import { databasePath, SimulatedMember, walPath } from '../support/simulated-member.ts';
 import { compact, puts, swap } from '../support/workloads.ts';
-import { planMember } from '../../src/recovery/member-state.ts';
+import { planMember } from '../../src/state/member-state.ts';
 
 const plan = (...inputs: string[]): Promise<GradedReport> => recoverGraded(inputs, {}, plainContext());
 

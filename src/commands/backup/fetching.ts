@@ -21,7 +21,7 @@ import {
   withMember,
 } from '../../client/member-choice.ts';
 import { type PackOptions, Packer, type ReceivedFile } from './packing.ts';
-import { streamBackup } from '../../output/fetch.ts';
+import { streamBackup } from '../../output/capture/fetch.ts';
 import { FreePageZeroing } from '../../output/zeroing.ts';
 import { hintSteps } from '../../base/text/step.ts';
 

@@ -34,7 +34,7 @@ import { readWal, requireSegments } from '../../datadir/wal-reading.ts';
 import { assertAbsent, assertOutside } from '../../output/path.ts';
 import { deliver, type Destination } from '../../output/delivery.ts';
 import { assertReadsBack, type ExpectedPart } from '../../output/read-back.ts';
-import { copyRunningMember, fetchDatabase } from '../../output/running-member.ts';
+import { copyRunningMember, fetchDatabase } from '../../output/capture/running-member.ts';
 import { changedWhileRead } from '../../store/database.ts';
 import { lockedByEtcd } from '../../base/fs/lock.ts';
 import { step } from '../../base/text/step.ts';

@@ -14,8 +14,8 @@ import {
   findDifferentRow,
   type PlacedState,
   placeState,
-} from '../../replay/comparison.ts';
-import { compareWals } from '../../replay/shared-history.ts';
+} from '../../recovery/evidence/comparison.ts';
+import { compareWals } from '../../recovery/evidence/shared-history.ts';
 import { THROWAWAY_PASSWORD_COST } from '../../store/apply/users.ts';
 import { BoltView } from '../../store/backend/bolt-view.ts';
 import { Overlay } from '../../store/backend/overlay.ts';

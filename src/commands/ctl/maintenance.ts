@@ -41,7 +41,7 @@ async function saveBackup(call: CtlCall, output: string): Promise<void> {
       'interrupted',
       `snapshot must be requested to one selected node, not multiple [${endpoints.join(' ')}]`,
     );
-  const { fetchSnapshot } = await import('../../output/fetch.ts');
+  const { fetchSnapshot } = await import('../../output/capture/fetch.ts');
   const context = await call.context();
   const timeoutMs = explicitTimeoutMs(call);
   const deadline =

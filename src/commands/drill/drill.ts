@@ -29,7 +29,7 @@ import type { RunOptions, Warned } from '../../ui/options.ts';
 import { readUntil } from '../../ui/until.ts';
 import type { RestoreOptions } from '../restore/request.ts';
 import { restoreCommand } from '../restore/command.ts';
-import { choosePointSources } from '../../recovery/point-sources.ts';
+import { choosePointSources } from '../../state/point-sources.ts';
 import { removeTree } from '../../base/fs/remove-tree.ts';
 import { listDrillLimits } from './limits.ts';
 

@@ -9,7 +9,7 @@ import type { Client } from '../../client/client.ts';
 import { throwDamage } from '../../errors.ts';
 import type { RangeResponse } from '../../format/proto/kvpb.ts';
 import type { Context } from '../../context.ts';
-import { readState } from '../../recovery/state.ts';
+import { readState } from '../../state/state.ts';
 import { KeyDirectory, type KeyEntry } from '../../store/mvcc/key-directory.ts';
 import { viewKeyValue } from '../../store/mvcc/key-value.ts';
 

@@ -1,9 +1,9 @@
 /** Explains an empty selection: whether its objects were deleted, and which command leads to them. */
 import { argument, sh, type ShellText } from '../../base/text/shell.ts';
-import { type Deletion, findDeletion } from '../../replay/deletion.ts';
+import { type Deletion, findDeletion } from '../../recovery/evidence/deletion.ts';
 import type { KubeObjects } from '../../inspect/kube/objects.ts';
 import { findBackupsOfMember } from '../../host/member-backups.ts';
-import type { State } from '../../recovery/state.ts';
+import type { State } from '../../state/state.ts';
 import type { KubeOptions } from './input.ts';
 import { decodingFlags, type Selection } from './selection.ts';
 

@@ -2,8 +2,8 @@
 import { latin1 } from '../../base/bytes/order.ts';
 import type { Pacer } from '../../base/work/pacer.ts';
 import { decodeKubeValue } from '../../format/kube/value.ts';
-import { deleteRequestTime } from '../../replay/deletion.ts';
-import type { State } from '../../recovery/state.ts';
+import { deleteRequestTime } from '../../recovery/evidence/deletion.ts';
+import type { State } from '../../state/state.ts';
 import type { KeyEntry } from '../../store/mvcc/key-directory.ts';
 import { encodeRevision, type RecordView } from '../../store/mvcc/record.ts';
 import { eachRecord, type TakeRecord } from '../../store/mvcc/records.ts';

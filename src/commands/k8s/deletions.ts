@@ -7,7 +7,7 @@ import { formatTime } from '../../base/text/time.ts';
 import type { RegistryKey } from '../../format/kube/registry.ts';
 import { qualifiedName } from '../../format/kube/resources.ts';
 import { decodeKubeValue, type KubeValue } from '../../format/kube/value.ts';
-import { deleteRequestTime } from '../../replay/deletion.ts';
+import { deleteRequestTime } from '../../recovery/evidence/deletion.ts';
 import { type DatedRevision, isLeaseKey, KubeClock, lastChangeTime } from '../../check/kube-clock.ts';
 import { eachRecord } from '../../store/mvcc/records.ts';
 import { reasonToLeaveOut } from './apply-ready.ts';

@@ -8,7 +8,7 @@ import {
   type RevisionOptions,
   toStateOptions,
 } from '../../ui/state-options.ts';
-import type { StateOptions } from '../../recovery/state.ts';
+import type { StateOptions } from '../../state/state.ts';
 import { assertPointFor } from '../../ui/until.ts';
 
 /** The options of the functions that read Kubernetes objects. */

@@ -2,7 +2,7 @@
 import type { Context } from '../../context.ts';
 import { qualifiedName } from '../../format/kube/resources.ts';
 import type { JsonObject } from '../../format/proto/json-ids.ts';
-import { deleteRequestTime } from '../../replay/deletion.ts';
+import { deleteRequestTime } from '../../recovery/evidence/deletion.ts';
 import { DEFINITIONS_FOLDER } from './catalog.ts';
 import type { DeletedKey } from './deleted-keys.ts';
 import type { KubeObjects, StoredObject } from '../../inspect/kube/objects.ts';

@@ -2,7 +2,7 @@
 import type { Client } from '../../client/client.ts';
 import { inParts, readKeys } from '../../client/kv.ts';
 import type { KeyValue } from '../../format/proto/mvccpb.ts';
-import type { State } from '../../recovery/state.ts';
+import type { State } from '../../state/state.ts';
 import type { KeyDirectory } from '../../store/mvcc/key-directory.ts';
 
 export interface KeySource {

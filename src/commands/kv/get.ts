@@ -12,7 +12,7 @@ import { UsageError } from '../../errors.ts';
 import type { ResponseHeader } from '../../format/proto/kvpb.ts';
 import { type RangeRequest, SORT_ORDER, SORT_TARGET } from '../../format/proto/rpcpb.ts';
 import { listSegments } from '../../format/wal/reader.ts';
-import type { State } from '../../recovery/state.ts';
+import type { State } from '../../state/state.ts';
 import { planOf, type RangePlan } from '../../store/apply/range-plan.ts';
 import { KeyDirectory, type KeyEntry } from '../../store/mvcc/key-directory.ts';
 import { scanOf } from '../../store/mvcc/store.ts';

@@ -3,7 +3,7 @@ import { latin1 } from '../../base/bytes/order.ts';
 import { Pacer } from '../../base/work/pacer.ts';
 import type { Context } from '../../context.ts';
 import { CorruptError } from '../../errors.ts';
-import type { State } from '../../recovery/state.ts';
+import type { State } from '../../state/state.ts';
 import type { Pair } from '../../store/backend/backend.ts';
 import { keyFilter } from '../../store/mvcc/key-directory.ts';
 import { decodeMark, FINISHED_KEY } from '../../store/mvcc/marks.ts';

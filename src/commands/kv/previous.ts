@@ -4,7 +4,7 @@
  */
 import { readAt } from '../../base/fs/source.ts';
 import { compareRuns, latin1 } from '../../base/bytes/order.ts';
-import type { State, StoredAt } from '../../recovery/state.ts';
+import type { State, StoredAt } from '../../state/state.ts';
 import type { Pair } from '../../store/backend/backend.ts';
 import { KeyTable, RECORD_START } from '../../store/mvcc/key-table.ts';
 import { valueFieldSize } from '../../store/mvcc/key-value.ts';

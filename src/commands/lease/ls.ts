@@ -4,7 +4,7 @@ import { CorruptError, type FindingSink, findingOf } from '../../errors.ts';
 import { formatId } from '../../format/ids.ts';
 import { type Lease, lease as leaseMessage } from '../../format/proto/leasepb.ts';
 import type { Context } from '../../context.ts';
-import { readState } from '../../recovery/state.ts';
+import { readState } from '../../state/state.ts';
 import type { BackendView } from '../../store/backend/backend.ts';
 import { KeyDirectory, type KeyEntry } from '../../store/mvcc/key-directory.ts';
 import { leaseWords } from '../../store/mvcc/key-value.ts';

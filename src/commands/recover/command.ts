@@ -1,5 +1,5 @@
 /** The `recover` command. */
-import { parseUntil } from '../../replay/until-text.ts';
+import { parseUntil } from '../../recovery/evidence/until-text.ts';
 import type { Flags } from '../../ui/flags.ts';
 import { identityFlags } from '../../ui/input-access.ts';
 import { defineOperation } from '../../ui/operation.ts';

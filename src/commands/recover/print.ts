@@ -14,8 +14,8 @@ import {
   revisionsIn,
 } from '../../recovery/recover-summary.ts';
 import { rescuePath } from '../../check/repair-advice.ts';
-import { type Loss, LOSS_KINDS, lossesIn, UNCERTAINTIES } from '../../replay/losses.ts';
-import { subtractRanges } from '../../replay/ranges.ts';
+import { type Loss, LOSS_KINDS, lossesIn, UNCERTAINTIES } from '../../recovery/evidence/losses.ts';
+import { subtractRanges } from '../../recovery/evidence/ranges.ts';
 import { describeOrigin } from '../../store/schema/origin.ts';
 import { shortenPaths } from '../../ui/print/short-paths.ts';
 import { dataLine, labeledLine, stepLines, tookLine, wrapped } from '../../ui/print/text.ts';

@@ -2,16 +2,16 @@
 import type { Context } from '../../context.ts';
 import { describeVerdict, type InputHistory, verdictJson } from '../../recovery/recover-summary.ts';
 import { recover } from '../../recovery/recover.ts';
-import type { AffectedKey, LossKind, SourceCount, Uncertainty } from '../../replay/losses.ts';
-import type { RevisionRange } from '../../replay/ranges.ts';
-import { formatUntil } from '../../replay/until-text.ts';
+import type { AffectedKey, LossKind, SourceCount, Uncertainty } from '../../recovery/evidence/losses.ts';
+import type { RevisionRange } from '../../recovery/evidence/ranges.ts';
+import { formatUntil } from '../../recovery/evidence/until-text.ts';
 import { type OriginJson, originJson } from '../../store/schema/origin.ts';
 import type { Version } from '../../store/versions.ts';
 import type { RunOptions } from '../../ui/options.ts';
 import { assertPointFor, readUntil } from '../../ui/until.ts';
-import type { RecoveryBaseKind } from '../../recovery/claim.ts';
+import type { RecoveryBaseKind } from '../../recovery/evidence/claim.ts';
 import { sharingInputs } from '../../input/input.ts';
-import { choosePointSources } from '../../recovery/point-sources.ts';
+import { choosePointSources } from '../../state/point-sources.ts';
 
 /** The options of `recover`. */
 export interface RecoverOptions extends RunOptions {

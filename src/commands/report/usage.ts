@@ -1,6 +1,6 @@
 /** Collects the Kubernetes groups, the largest and the busiest keys, and the writes while `du` walks the records. */
 import { knownPrefixOf, parseRegistryKey, registryRoot } from '../../format/kube/registry.ts';
-import type { State } from '../../recovery/state.ts';
+import type { State } from '../../state/state.ts';
 import type { KeyEntry } from '../../store/mvcc/key-directory.ts';
 import type { RecordView } from '../../store/mvcc/record.ts';
 import type { PageSurvey } from '../../inspect/pages/survey.ts';

@@ -2,7 +2,7 @@
 import { latin1, partitionPoint } from '../../base/bytes/order.ts';
 import { type DatedRevision, isLeaseKey, KubeClock, lastChangeTime } from '../../check/kube-clock.ts';
 import { decodeKubeValue } from '../../format/kube/value.ts';
-import type { State } from '../../recovery/state.ts';
+import type { State } from '../../state/state.ts';
 import type { RecordView } from '../../store/mvcc/record.ts';
 
 const BINS_MAX = 60;

@@ -5,7 +5,7 @@ import type { Context } from '../../context.ts';
 import { DEFAULT_NAME } from '../../datadir/cluster-plan.ts';
 import { UsageError } from '../../errors.ts';
 import type { HostOptions } from '../../host/find.ts';
-import type { Until } from '../../replay/until.ts';
+import type { Until } from '../../recovery/evidence/until.ts';
 import type { Version } from '../../store/versions.ts';
 import { flagText, invalidValue } from '../../ui/flags.ts';
 import { readHostOptions } from '../../host/options.ts';

@@ -72,7 +72,7 @@ async function chooseSources(
   request: RestoreRequest,
   context: Context,
 ): Promise<[string, ...string[]]> {
-  const { choosePointSources } = await import('../../recovery/point-sources.ts');
+  const { choosePointSources } = await import('../../state/point-sources.ts');
   const sources = await choosePointSources(path, { ...request, walDir: request.sourceWalDir }, context);
   if (sources.at(-1) !== path) context.notice?.(`${path}: using ${sources.at(-1)} for that point`, 'routine');
   return sources;

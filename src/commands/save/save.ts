@@ -30,7 +30,7 @@ export async function save(
   const offline = OFFLINE_FLAGS.find((name) => (Reflect.get(options, optionName(name)) ?? false) !== false);
   if (offline)
     throw new UsageError('usage.arguments', `${flagText(offline)} requires ${flagText('data-dir')}`);
-  const { fetchSnapshot } = await import('../../output/fetch.ts');
+  const { fetchSnapshot } = await import('../../output/capture/fetch.ts');
   const { warnWithoutLeader } = await import('../../client/member-choice.ts');
   const fetched = await fetchSnapshot({ ...server, output, keepsBytes: fromCommand?.isCompatible }, context);
   await warnWithoutLeader(server, context);

@@ -7,7 +7,7 @@ import type { Context } from '../../context.ts';
 import { openInput } from '../../input/input.ts';
 import { runningMember } from '../../datadir/assert-stopped.ts';
 import { describePeers } from '../../datadir/membership.ts';
-import { DISPUTED_REMEDY } from '../../replay/uncertain-requests.ts';
+import { DISPUTED_REMEDY } from '../../state/uncertain-requests.ts';
 import { OutputFile } from '../../output/file.ts';
 import {
   describeFirstLoss,

@@ -1,5 +1,5 @@
 /** The options and the result of `snapshot save`. */
-import type { RecoveryBaseKind } from '../../recovery/claim.ts';
+import type { RecoveryBaseKind } from '../../recovery/evidence/claim.ts';
 import type { HostOptions } from '../../host/find.ts';
 import type { Version } from '../../store/versions.ts';
 import type { ConnectionOptions } from '../../ui/connection-flags.ts';

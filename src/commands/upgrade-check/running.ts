@@ -67,7 +67,7 @@ async function fetchFromMember(
     throw new ToolError('backup.changing', `${problem}, and no WAL shows which member to ask for a backup`, {
       hint: 'pass the data directory, or stop etcd',
     });
-  const { fetchDatabase } = await import('../../output/running-member.ts');
+  const { fetchDatabase } = await import('../../output/capture/running-member.ts');
   const reasons: string[] = [];
   const noteFailure = (error: unknown): undefined => {
     if (!(error instanceof ToolError) || error.code === 'interrupted') throw error;

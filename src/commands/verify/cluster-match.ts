@@ -23,7 +23,7 @@ import {
   readMemberSummary,
   withRaftMembers,
 } from '../../datadir/summary.ts';
-import { readOpenedState, type State } from '../../recovery/state.ts';
+import { readOpenedState, type State } from '../../state/state.ts';
 import { Cluster } from '../../store/apply/cluster.ts';
 import { Overlay } from '../../store/backend/overlay.ts';
 import { KeyDirectory } from '../../store/mvcc/key-directory.ts';

@@ -2,7 +2,7 @@
 import { compareBytes, latin1 } from '../../base/bytes/order.ts';
 import { encodeString } from '../../base/text/go-text.ts';
 import type { Role, User } from '../../format/proto/authpb.ts';
-import type { State } from '../../recovery/state.ts';
+import type { State } from '../../state/state.ts';
 import { schemaRows } from '../../store/backend/stored-rows.ts';
 import { decodeSchema, type SchemaState } from '../../store/schema/state.ts';
 import { shownText } from '../../base/text/shown-text.ts';

@@ -4,7 +4,7 @@ import { Pacer } from '../../base/work/pacer.ts';
 import { type ErrorCode, type FindingSink, ToolError, UsageError } from '../../errors.ts';
 import type { Context } from '../../context.ts';
 import { isSameInput } from '../../input/operand.ts';
-import { readState, type State, type StateOptions } from '../../recovery/state.ts';
+import { readState, type State, type StateOptions } from '../../state/state.ts';
 import { assertHeldRevision } from '../../store/mvcc/held-revision.ts';
 import { KeyDirectory } from '../../store/mvcc/key-directory.ts';
 import { chooseRegistryPrefix, type KeySelectionOptions, selectKeys } from '../keys/selection.ts';

@@ -4,7 +4,7 @@
  */
 import { Pacer } from '../../base/work/pacer.ts';
 import type { Context } from '../../context.ts';
-import type { State } from '../../recovery/state.ts';
+import type { State } from '../../state/state.ts';
 import type { KeyEntry } from '../../store/mvcc/key-directory.ts';
 import type { KeySelectionOptions } from '../keys/selection.ts';
 import { ValueReader } from '../keys/value-reader.ts';

@@ -4,7 +4,7 @@ import type { Pacer } from '../../base/work/pacer.ts';
 import { ToolError } from '../../errors.ts';
 import { knownPrefixOf, parseRegistryKey, registryRoot } from '../../format/kube/registry.ts';
 import { findRegistryPrefix } from '../api-servers.ts';
-import type { State } from '../../recovery/state.ts';
+import type { State } from '../../state/state.ts';
 import type { KeyDirectory } from '../../store/mvcc/key-directory.ts';
 
 /** The options that select keys. A key must match all of them. */

@@ -2,7 +2,7 @@
  * Reads values through one reusable buffer. Values that are adjacent in the file are fetched in a single read. This
  * case is common, because keys are often written in sorted order.
  */
-import type { State } from '../../recovery/state.ts';
+import type { State } from '../../state/state.ts';
 import type { KeyEntry } from '../../store/mvcc/key-directory.ts';
 import { PART_SIZE, type ShownKey } from './shown-key.ts';
 

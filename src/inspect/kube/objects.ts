@@ -13,7 +13,7 @@ import {
 import type { KeptPart } from '../../format/kube/object.ts';
 import { decodeKubeValue, type KubeValue } from '../../format/kube/value.ts';
 import { findRegistryPrefix } from '../api-servers.ts';
-import { readState, type State, type StateOptions } from '../../recovery/state.ts';
+import { readState, type State, type StateOptions } from '../../state/state.ts';
 import { KeyDirectory, type KeyEntry } from '../../store/mvcc/key-directory.ts';
 import { unreadableFinding } from './unreadable.ts';
 

@@ -7,7 +7,7 @@ import type { Finding, FindingSink } from '../../errors.ts';
 import type { BoltFile } from '../../format/bolt/file.ts';
 import type { Context } from '../../context.ts';
 import { openInput, type OpenedInput } from '../../input/input.ts';
-import { readOpenedState, type State, type StateOptions } from '../../recovery/state.ts';
+import { readOpenedState, type State, type StateOptions } from '../../state/state.ts';
 import type { Pair } from '../../store/backend/backend.ts';
 import { AtRevision } from '../../store/mvcc/at-revision.ts';
 import { assertHeldRevision } from '../../store/mvcc/held-revision.ts';

@@ -5,11 +5,11 @@
  */
 import { countsAsDamage } from '../../check/outcome.ts';
 import type { OpenedInput } from '../../input/input.ts';
-import { placeState } from '../../replay/comparison.ts';
-import type { AffectedKey, Loss } from '../../replay/losses.ts';
-import type { RevisionRange } from '../../replay/ranges.ts';
-import type { RecoveryClaim } from '../claim.ts';
-import type { InputFacts } from '../facts.ts';
+import { placeState } from '../evidence/comparison.ts';
+import type { AffectedKey, Loss } from '../evidence/losses.ts';
+import type { RevisionRange } from '../evidence/ranges.ts';
+import type { RecoveryClaim } from '../evidence/claim.ts';
+import type { InputFacts } from '../evidence/facts.ts';
 import { auditAbsentWrites, auditDroppedPuts } from './absent-writes.ts';
 import {
   type AuditCase,
@@ -28,7 +28,7 @@ import { auditEarlierSpans } from './earlier-spans.ts';
 import { auditEnd, type WalEnds } from './end.ts';
 import { auditEarlyLeases, auditGoal, auditRollback, isRolledBack, type SearchedHistory } from './goal.ts';
 import { auditBounds, holeRevisions } from './holes.ts';
-import { type LocatedDamage } from '../../replay/located-damage.ts';
+import { type LocatedDamage } from '../evidence/located-damage.ts';
 import { auditRestarts } from './restarts.ts';
 import { auditRestores } from './restores.ts';
 import { auditSecondSource } from './second-source.ts';

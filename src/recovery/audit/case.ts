@@ -6,11 +6,11 @@ import type { AbsentWrite } from '../../check/agreement/subject.ts';
 import { OTHER_WRITES } from '../../check/agreement/writes.ts';
 import { affectedBy, type Finding } from '../../errors.ts';
 import { certainEntries, type EntryRange, isCertainSpan } from '../../datadir/effective-wal.ts';
-import { type PlacedState, placeState } from '../../replay/comparison.ts';
-import { type AffectedKey, distinct, type Loss, namedKeys, type Uncertainty } from '../../replay/losses.ts';
-import type { RecoveryClaim } from '../claim.ts';
-import { compareWithWal, type FilledTree, type TreeFacts, type WalComparison } from '../facts.ts';
-import type { LocatedDamage } from '../../replay/located-damage.ts';
+import { type PlacedState, placeState } from '../evidence/comparison.ts';
+import { type AffectedKey, distinct, type Loss, namedKeys, type Uncertainty } from '../evidence/losses.ts';
+import type { RecoveryClaim } from '../evidence/claim.ts';
+import { compareWithWal, type FilledTree, type TreeFacts, type WalComparison } from '../evidence/facts.ts';
+import type { LocatedDamage } from '../evidence/located-damage.ts';
 import type { ScannedDatabase, ScannedWal, Scans } from './scans.ts';
 
 /** Requests that change users, roles or authentication. */

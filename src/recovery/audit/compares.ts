@@ -10,8 +10,8 @@ import { compareBytes } from '../../base/bytes/order.ts';
 import { damageBetween, expectedModRevision } from '../../check/agreement/writes.ts';
 import { keyValue } from '../../format/proto/mvccpb.ts';
 import type { WalEntry } from '../../datadir/effective-wal.ts';
-import type { PlacedState } from '../../replay/comparison.ts';
-import { requestIn, rowsAt } from '../../replay/shared-history.ts';
+import type { PlacedState } from '../evidence/comparison.ts';
+import { requestIn, rowsAt } from '../evidence/shared-history.ts';
 import type { BackendView } from '../../store/backend/backend.ts';
 import type { MvccStore } from '../../store/mvcc/store.ts';
 

@@ -18,9 +18,9 @@ import {
   findDifferentRow,
   findDisputedKeys,
   type PlacedState,
-} from '../../replay/comparison.ts';
-import type { Loss } from '../../replay/losses.ts';
-import { readLastWrites, leadsTo, requestIn, shareMember } from '../../replay/shared-history.ts';
+} from '../evidence/comparison.ts';
+import type { Loss } from '../evidence/losses.ts';
+import { readLastWrites, leadsTo, requestIn, shareMember } from '../evidence/shared-history.ts';
 import { isSameTtl } from '../../store/apply/leases.ts';
 import type { BackendView } from '../../store/backend/backend.ts';
 import { eachRecord } from '../../store/mvcc/records.ts';

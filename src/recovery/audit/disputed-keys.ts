@@ -2,8 +2,8 @@
 import { fromLatin1, latin1 } from '../../base/bytes/order.ts';
 import { once } from '../../base/work/once.ts';
 import { flatten, isInRange } from '../../check/agreement/writes.ts';
-import { distinct, namedKeys } from '../../replay/losses.ts';
-import { readLastWrites, leadsTo, requestIn, writeIn } from '../../replay/shared-history.ts';
+import { distinct, namedKeys } from '../evidence/losses.ts';
+import { readLastWrites, leadsTo, requestIn, writeIn } from '../evidence/shared-history.ts';
 import { BoltView } from '../../store/backend/bolt-view.ts';
 import { Overlay } from '../../store/backend/overlay.ts';
 import { EMPTY_STORE_REVISION } from '../../store/mvcc/newest-revision.ts';

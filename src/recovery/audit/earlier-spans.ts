@@ -21,9 +21,9 @@ import {
 import { ignoreDamage } from '../../errors.ts';
 import type { RequestOp } from '../../format/proto/rpcpb.ts';
 import { type EntrySpan, isCertainSpan } from '../../datadir/effective-wal.ts';
-import type { PlacedState } from '../../replay/comparison.ts';
-import { type Anchor, findAnchors } from '../../replay/rebuild/anchors.ts';
-import { writeIn } from '../../replay/shared-history.ts';
+import type { PlacedState } from '../evidence/comparison.ts';
+import { type Anchor, findAnchors } from '../evidence/rebuild/anchors.ts';
+import { writeIn } from '../evidence/shared-history.ts';
 import { leaseKey } from '../../store/apply/leases.ts';
 import type { BackendView } from '../../store/backend/backend.ts';
 import { Overlay } from '../../store/backend/overlay.ts';

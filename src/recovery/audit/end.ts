@@ -17,8 +17,8 @@ import { CONF_CHANGE_TYPE } from '../../format/proto/raftpb.ts';
 import { parseSnapIndex } from '../../input/member-files.ts';
 import type { EntrySpan, WalEntry } from '../../datadir/effective-wal.ts';
 import { listUnstarted } from '../../datadir/membership.ts';
-import type { PlacedState } from '../../replay/comparison.ts';
-import { distinct, type Loss, namedKeys } from '../../replay/losses.ts';
+import type { PlacedState } from '../evidence/comparison.ts';
+import { distinct, type Loss, namedKeys } from '../evidence/losses.ts';
 import { type SchemaState, schemaTraitsOf } from '../../store/schema/state.ts';
 import { describeMissingEntry } from '../../datadir/wal-reading.ts';
 import {

@@ -8,11 +8,11 @@
 import { ToolError } from '../../errors.ts';
 import type { InternalRaftRequest } from '../../format/proto/rpcpb.ts';
 import type { EffectiveWal, WalEntry } from '../../datadir/effective-wal.ts';
-import { type PlacedState, placeState } from '../../replay/comparison.ts';
-import type { Loss } from '../../replay/losses.ts';
-import { findAnchors } from '../../replay/rebuild/anchors.ts';
-import { requestIn } from '../../replay/shared-history.ts';
-import { resolveUntil, type Until } from '../../replay/until.ts';
+import { type PlacedState, placeState } from '../evidence/comparison.ts';
+import type { Loss } from '../evidence/losses.ts';
+import { findAnchors } from '../evidence/rebuild/anchors.ts';
+import { requestIn } from '../evidence/shared-history.ts';
+import { resolveUntil, type Until } from '../evidence/until.ts';
 import { schemaTraitsOf } from '../../store/schema/state.ts';
 import {
   ACCOUNT_WRITES,

@@ -8,14 +8,14 @@
  * records.
  */
 import { compareBytes, compareRuns, latin1 } from '../../base/bytes/order.ts';
-import { lossesIn } from '../../replay/losses.ts';
-import { type RevisionRange } from '../../replay/ranges.ts';
+import { lossesIn } from '../evidence/losses.ts';
+import { type RevisionRange } from '../evidence/ranges.ts';
 import type { BackendView, Pair } from '../../store/backend/backend.ts';
 import { BATCH_KEYS, KeyTable, RECORD_START } from '../../store/mvcc/key-table.ts';
 import { encodeRevision, RecordView } from '../../store/mvcc/record.ts';
 import { eachRecord, malformedRecord } from '../../store/mvcc/records.ts';
 import { type AuditCase, reportLoss, nameKeys, type LossesAndLimits } from './case.ts';
-import { type Hole, isInHole, type LocatedDamage } from '../../replay/located-damage.ts';
+import { type Hole, isInHole, type LocatedDamage } from '../evidence/located-damage.ts';
 
 const ROWS_PER_PACER_CHECK = 256;
 /** Layout of a key's record: 32-bit words. */

@@ -14,7 +14,7 @@ import {
   type WalEntry,
 } from '../../datadir/effective-wal.ts';
 import { type Replay, replayEntries } from '../../datadir/replay.ts';
-import type { PlacedState } from '../../replay/comparison.ts';
+import type { PlacedState } from '../evidence/comparison.ts';
 import type { Applier } from '../../store/apply/applier.ts';
 import { THROWAWAY_PASSWORD_COST } from '../../store/apply/users.ts';
 import { Overlay } from '../../store/backend/overlay.ts';

@@ -13,14 +13,9 @@ import { plural } from '../../base/text/humanize.ts';
 import type { Pacer } from '../../base/work/pacer.ts';
 import { ALARM_ACTION } from '../../format/proto/rpcpb.ts';
 import type { RejectedEntry } from '../../datadir/replay.ts';
-import {
-  ACCESS_BUCKETS,
-  findConflictingKeys,
-  findDifferentRow,
-  placeState,
-} from '../../replay/comparison.ts';
-import { findReapplied } from '../../replay/early-rows.ts';
-import { requestIn } from '../../replay/shared-history.ts';
+import { ACCESS_BUCKETS, findConflictingKeys, findDifferentRow, placeState } from '../evidence/comparison.ts';
+import { findReapplied } from '../evidence/early-rows.ts';
+import { requestIn } from '../evidence/shared-history.ts';
 import type { Restriction } from '../../store/apply/rejected.ts';
 import { BoltView } from '../../store/backend/bolt-view.ts';
 import { Overlay } from '../../store/backend/overlay.ts';

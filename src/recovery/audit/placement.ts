@@ -11,9 +11,9 @@
  */
 import { isDeepStrictEqual } from 'node:util';
 import { RESTORE_TERM } from '../../datadir/start.ts';
-import type { PlacedState } from '../../replay/comparison.ts';
-import type { Loss } from '../../replay/losses.ts';
-import { endsInBump, shareMember } from '../../replay/shared-history.ts';
+import type { PlacedState } from '../evidence/comparison.ts';
+import type { Loss } from '../evidence/losses.ts';
+import { endsInBump, shareMember } from '../evidence/shared-history.ts';
 import { BoltView } from '../../store/backend/bolt-view.ts';
 import { describeUnused, isEdited, startsHistory } from '../../store/schema/origin.ts';
 import { type AuditCase, hasOwnWal, isIntact } from './case.ts';

@@ -9,9 +9,9 @@
 import { plural } from '../../base/text/humanize.ts';
 import { countPossibleRevisions, countWrites, mustWrite } from '../../check/agreement/writes.ts';
 import { RESTORE_TERM } from '../../datadir/start.ts';
-import { findConflictingKeys, type PlacedState, placeState } from '../../replay/comparison.ts';
-import { findAnchors } from '../../replay/rebuild/anchors.ts';
-import { writeIn } from '../../replay/shared-history.ts';
+import { findConflictingKeys, type PlacedState, placeState } from '../evidence/comparison.ts';
+import { findAnchors } from '../evidence/rebuild/anchors.ts';
+import { writeIn } from '../evidence/shared-history.ts';
 import { BoltView } from '../../store/backend/bolt-view.ts';
 import { schemaTraitsOf } from '../../store/schema/state.ts';
 import {

@@ -1,11 +1,11 @@
 /** The one pass over the records of the result. It gathers what the rules need, and judges nothing. */
 import type { NewestByKey } from '../../check/history.ts';
 import { ZeroSuspects } from '../../check/zeroed-values.ts';
-import { DamagedCopySearch } from '../../replay/doubtful-values.ts';
-import { HashedRecord } from '../../replay/hashed-puts.ts';
-import type { LocatedDamage } from '../../replay/located-damage.ts';
-import { NewestIndex } from '../../replay/newest-index.ts';
-import { type Anchor, AnchorSearch } from '../../replay/rebuild/anchors.ts';
+import { DamagedCopySearch } from './doubtful-values.ts';
+import { HashedRecord } from '../evidence/hashed-puts.ts';
+import type { LocatedDamage } from '../evidence/located-damage.ts';
+import { NewestIndex } from '../evidence/newest-index.ts';
+import { type Anchor, AnchorSearch } from '../evidence/rebuild/anchors.ts';
 import { KeyTable } from '../../store/mvcc/key-table.ts';
 import type { RecordView } from '../../store/mvcc/record.ts';
 import { eachRecord } from '../../store/mvcc/records.ts';

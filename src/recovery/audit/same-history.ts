@@ -10,8 +10,8 @@ import { isForeignWal, isRestoredByOldEtcdctl } from '../../check/agreement/posi
 import type { AbsentWrite } from '../../check/agreement/subject.ts';
 import type { Finding } from '../../errors.ts';
 import type { EffectiveWal } from '../../datadir/effective-wal.ts';
-import type { PlacedState } from '../../replay/comparison.ts';
-import { compareWals, hasPutUpTo, readLastWrites, leadsTo } from '../../replay/shared-history.ts';
+import type { PlacedState } from '../evidence/comparison.ts';
+import { compareWals, hasPutUpTo, readLastWrites, leadsTo } from '../evidence/shared-history.ts';
 import { EMPTY_STORE_REVISION } from '../../store/mvcc/newest-revision.ts';
 import { startsHistory } from '../../store/schema/origin.ts';
 import { schemaTraitsOf } from '../../store/schema/state.ts';

@@ -22,15 +22,15 @@ import type { EffectiveWal } from '../../datadir/effective-wal.ts';
 import { schemaOfBolt } from '../../datadir/schema-reader.ts';
 import { readSnapDirectory } from '../../datadir/snap-reader.ts';
 import type { WalReading } from '../../datadir/wal-reading.ts';
-import { endsBeforeCompaction, type LastPosition } from '../../replay/last-position.ts';
-import { hasStaleRoot } from '../../replay/stale-root.ts';
+import { endsBeforeCompaction, type LastPosition } from '../evidence/last-position.ts';
+import { hasStaleRoot } from '../evidence/stale-root.ts';
 import { holdsSecondDatabase, readFileParts } from '../../store/file-parts.ts';
 import { EMPTY_STORE_REVISION, newestRevision } from '../../store/mvcc/newest-revision.ts';
 import { type Origin, originOf } from '../../store/schema/origin.ts';
 import type { SchemaState } from '../../store/schema/state.ts';
-import type { DatabaseFacts, InputFacts, WalFacts } from '../facts.ts';
-import { type LocatedDamage } from '../../replay/located-damage.ts';
-import type { HashedSpan } from '../../replay/hashed-puts.ts';
+import type { DatabaseFacts, InputFacts, WalFacts } from '../evidence/facts.ts';
+import { type LocatedDamage } from '../evidence/located-damage.ts';
+import type { HashedSpan } from '../evidence/hashed-puts.ts';
 
 /** A data directory or a member directory. */
 export interface ScannedMember {

@@ -23,8 +23,8 @@ import {
   findDifferentRow,
   type PlacedState,
   placeState,
-} from '../../replay/comparison.ts';
-import { readLastWrites, leadsTo, requestIn, shareMember, writeIn } from '../../replay/shared-history.ts';
+} from '../evidence/comparison.ts';
+import { readLastWrites, leadsTo, requestIn, shareMember, writeIn } from '../evidence/shared-history.ts';
 import { ROOT } from '../../store/apply/users.ts';
 import { BoltView } from '../../store/backend/bolt-view.ts';
 import { Overlay } from '../../store/backend/overlay.ts';

@@ -1,7 +1,7 @@
 /**
  * Checks the rows of the source that no checksum covers against their second copies.
  *
- * `check/agreement/live-values.ts` proves damage. `replay/doubtful-values.ts` also works before a gap, but a failed put
+ * `check/agreement/live-values.ts` proves damage. `recovery/audit/doubtful-values.ts` also works before a gap, but a failed put
  * can mislead it, so `verify` does not use it. `check/zeroed-values.ts` finds the Kubernetes objects that zeros have
  * made undecodable.
  *
@@ -12,20 +12,15 @@ import { fromLatin1, latin1 } from '../../base/bytes/order.ts';
 import { plural } from '../../base/text/humanize.ts';
 import { ALARM_TYPE } from '../../format/proto/rpcpb.ts';
 import { isCertainSpan } from '../../datadir/effective-wal.ts';
-import {
-  findAltered,
-  type LoggedSpan,
-  PutDigests,
-  type RecordPosition,
-} from '../../replay/doubtful-values.ts';
-import { hasAlteredTtl } from '../../replay/lease-ttls.ts';
-import type { AffectedKey, Uncertainty } from '../../replay/losses.ts';
-import { walFloor } from '../../replay/rebuild/anchors.ts';
+import { findAltered, type LoggedSpan, PutDigests, type RecordPosition } from './doubtful-values.ts';
+import { hasAlteredTtl } from '../evidence/lease-ttls.ts';
+import type { AffectedKey, Uncertainty } from '../evidence/losses.ts';
+import { walFloor } from '../evidence/rebuild/anchors.ts';
 import { leaseKey } from '../../store/apply/leases.ts';
 import type { BackendView } from '../../store/backend/backend.ts';
 import { encodeRevision } from '../../store/mvcc/record.ts';
 import { eachRecord, type TakeRecord } from '../../store/mvcc/records.ts';
-import { certainPuts, HashedRecord } from '../../replay/hashed-puts.ts';
+import { certainPuts, HashedRecord } from '../evidence/hashed-puts.ts';
 import type { NewestByKey } from '../../check/history.ts';
 import {
   type AuditCase,

@@ -11,7 +11,7 @@ import {
   type StoredKey,
   type ToolError,
 } from '../../../src/index.ts';
-import { LenientView } from '../../../src/replay/lenient-view.ts';
+import { LenientView } from '../../../src/state/lenient-view.ts';
 import { buildDatabase, deletion, put } from '../../store/database-builder.ts';
 import { fixture, memberDir } from '../../support/fixtures.ts';
 import { kubernetesDatabase } from '../../support/kubernetes.ts';

@@ -3,7 +3,7 @@ import { after, test } from 'node:test';
 import { Pacer } from '../../../src/base/work/pacer.ts';
 import { plainContext } from '../../../src/context.ts';
 import { PreviousRecords } from '../../../src/commands/kv/previous.ts';
-import { readState } from '../../../src/recovery/state.ts';
+import { readState } from '../../../src/state/state.ts';
 import { KeyTable } from '../../../src/store/mvcc/key-table.ts';
 import { eachRecord } from '../../../src/store/mvcc/records.ts';
 import { TwinStore } from '../../store/twin-store.ts';

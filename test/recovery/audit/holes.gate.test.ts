@@ -7,7 +7,7 @@ import { latin1 } from '../../../src/base/bytes/order.ts';
 import { plainContext } from '../../../src/context.ts';
 import { describeVerdict, type RecoverReport } from '../../../src/recovery/recover-summary.ts';
 import { recover } from '../../../src/recovery/recover.ts';
-import type { RevisionRange } from '../../../src/replay/ranges.ts';
+import type { RevisionRange } from '../../../src/recovery/evidence/ranges.ts';
 import { encodeMark, SCHEDULED_KEY } from '../../../src/store/mvcc/marks.ts';
 import { encodeRevision } from '../../../src/store/mvcc/record.ts';
 import { mapDatabase } from '../../fuzz/database-map.ts';

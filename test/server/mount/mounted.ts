@@ -21,7 +21,7 @@ import { openMountable, startMount } from '../../../src/server/mount/mount.ts';
 import { makeServices } from '../../../src/server/services.ts';
 import type { ServerTarget } from '../../../src/server/target.ts';
 import type { Methods } from '../../../src/server/transport/handler-types.ts';
-import type { Until } from '../../../src/replay/until.ts';
+import type { Until } from '../../../src/recovery/evidence/until.ts';
 import { ask, open } from '../fake-call.ts';
 import { keptLog } from '../monitor/healthy-view.ts';
 import { OPEN_AUTH } from '../open-access.ts';

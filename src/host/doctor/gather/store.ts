@@ -15,7 +15,7 @@ import { MEMBER_DIRECTORY } from '../../../format/datadir.ts';
 import { formatId } from '../../../format/ids.ts';
 import type { Context } from '../../../context.ts';
 import { memberDatabasePath } from '../../../datadir/paths.ts';
-import { scanLastPosition } from '../../../replay/last-position.ts';
+import { scanLastPosition } from '../../../recovery/evidence/last-position.ts';
 import { EMPTY_STORE_REVISION } from '../../../store/mvcc/newest-revision.ts';
 import { formatMinor, isEarlierPatch, knownVersion, TRAITS } from '../../../store/versions.ts';
 import { dataDirOf, hostWalDirOf, settingPath } from '../../host.ts';
