@@ -102,7 +102,7 @@ test('stores the database and the other files, and names each path that it canno
 
   for (let count = 0; count < 2; count++) assert.equal((await backUp('--keep', '1')).exitCode, 0);
   const names = readdirSync(join(directory, 'backups'));
-  assert.deepEqual([names.length, names[0]], [3, basename(complete)]);
+  assert.deepEqual([names.length, names[0]], [2, basename(complete)]);
 });
 
 const KEY_NAME = 'included-files/ca.key';
