@@ -30,6 +30,7 @@ import { stateOf, type TrueEntry, viewOf } from './state.ts';
 export interface Moment {
   /** The steps that led to it. */
   steps: string[];
+  timeMs: number;
   /** The data directories of the members. */
   directories: Input[];
   /** Backups, earlier copies of directories, and the directories of former members. */
@@ -42,12 +43,20 @@ export interface Moment {
 
 const EMPTY: BackendView = { get: () => undefined, scan: () => [] };
 
+export const START_MS = Date.UTC(2026, 2, 2);
+/** The time that an entry or a backup takes. */
+const TICK_MS = 1000;
+
 export class SimulatedCluster {
   readonly steps: string[] = [];
   readonly moments: Moment[] = [];
   readonly archive: Input[] = [];
   /** The members. The first one is the leader. */
   members: RaftMember[] = [];
+  /** The clock of all hosts. */
+  timeMs = START_MS;
+  /** The token from which the next start derives its ids. */
+  token = 'etcd-cluster';
   readonly #scope: Scope;
   readonly #random: Random;
   readonly #workload: Workload;
@@ -57,11 +66,12 @@ export class SimulatedCluster {
   #rows!: Overlay;
   #applier!: Applier;
   #base = EMPTY;
+  /** The last entry of the backup that the cluster was restored from. */
+  #origin: TrueEntry | undefined;
   #term = 1;
   #history = 0;
   #historyCount = 1;
   #serial = 0;
-  #token = 'etcd-cluster';
 
   constructor(scope: Scope, random: Random, workload: Workload) {
     this.#scope = scope;
@@ -89,15 +99,15 @@ export class SimulatedCluster {
   async start(size: number, from?: { backup: Input; hasNewToken: boolean; bump?: number }): Promise<void> {
     for (const member of this.members) this.archive.push(member.directory('before the restore'));
     if (this.members.length > 0) this.#history = this.#historyCount++;
-    if (from?.hasNewToken) this.#token = `token-${this.#history}`;
+    if (from?.hasNewToken) this.token = `token-${this.#history}`;
     const planned = Array.from({ length: size }, (_, i) => this.#plan(`m${i}`));
     planned.sort((a, b) => ascending(a.id, b.id));
     const database = from && (await this.#restoredDatabase(from.backup, planned, from.bump));
     this.#base = database ? viewOf(database) : EMPTY;
+    this.#origin = from?.backup.last;
     this.#term = 1;
     await this.#rewind([]);
     for (const member of planned) this.#proposeChange(CONF_CHANGE_TYPE.addNode, member);
-    this.#entries[0]!.parent = from?.backup.last;
     const ids = { clusterId: clusterId(planned.map(({ id }) => id)) };
     this.members = [];
     for (const { id, name } of planned) {
@@ -121,7 +131,7 @@ export class SimulatedCluster {
   }
 
   /** Adds a request to the entries of the leader, in memory. */
-  propose(request = this.#workload(this.#random, this.#applier)): void {
+  propose(request = this.#workload(this.#random, this.#applier, this.timeMs)): void {
     const header = { ...request.header, id: BigInt(this.#serial + 1) };
     this.#append(ENTRY_TYPE.normal, internalRaftRequest.encode({ ...request, header } satisfies Request));
   }
@@ -210,7 +220,9 @@ export class SimulatedCluster {
     const { entry, earlier = [] } = member.databaseFile();
     const label = `backup ${this.archive.length} of ${member.identity.name}`;
     const files = [{ kind: 'backup', path: '', bytes, entry, earlier } as const];
-    this.archive.push({ kind: 'backup', label, files, last: entry! });
+    const taken = { timeMs: this.timeMs, clusterId: member.identity.clusterId };
+    this.timeMs += TICK_MS;
+    this.archive.push({ kind: 'backup', label, files, last: entry!, taken });
     this.note(label);
     return this.archive.at(-1)!;
   }
@@ -237,6 +249,7 @@ export class SimulatedCluster {
     const directories = this.members.map((member) => member.directory(`at moment ${this.moments.length}`));
     this.moments.push({
       steps: [...this.steps],
+      timeMs: this.timeMs,
       directories,
       archive: [...this.archive],
       acknowledged: this.#entries[this.members[0]!.hardState.commit - 1]!,
@@ -249,7 +262,7 @@ export class SimulatedCluster {
   #plan(name: string): Member {
     const peerUrls = [`http://${name}:2380`];
     return {
-      id: memberId({ peerUrls, token: this.#token }),
+      id: memberId({ peerUrls, token: this.token }),
       name,
       peerUrls,
       isLearner: false,
@@ -271,17 +284,25 @@ export class SimulatedCluster {
   #append(type: number, data: Uint8Array): void {
     const entry = { index: this.#entries.length + 1, term: this.#term, type, data };
     if (entry.index > this.#applier.consistentIndex) this.#applier.apply(entry).compaction?.finish();
+    const parent = this.#entries.at(-1) ?? this.#origin;
+    const from = encodeRevision((parent?.state.revision ?? 0) + 1, 0);
     this.#entries.push({
       ...entry,
       serial: this.#serial++,
       history: this.#history,
-      parent: this.#entries.at(-1),
+      parent,
+      timeMs: this.timeMs,
+      records: Array.from(this.#rows.scan('key', { from }), ({ key, value }) => ({
+        key: Buffer.from(key),
+        value: Buffer.from(value),
+      })),
       state: stateOf(this.#rows),
       voters: this.#applier.cluster
         .members()
         .map(({ id }) => id)
         .sort(ascending),
     });
+    this.timeMs += TICK_MS;
   }
 
   /** Makes `entries` those of the leader, and computes their state again. */

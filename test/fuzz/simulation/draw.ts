@@ -47,7 +47,7 @@ export function drawOptions(random: Random, { acknowledged }: Moment): TryOption
 }
 
 /** Returns the directory, its database alone, or the directory with a last segment of the real size. */
-function drawForm(random: Random, input: Input): Input {
+export function drawForm(random: Random, input: Input): Input {
   const database = input.files[0]!;
   if (random.chance(0.08) && database.entry) {
     const files = [{ ...database, path: '' }];

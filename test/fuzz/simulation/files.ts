@@ -1,6 +1,6 @@
 /** The files of a simulated cluster in memory, with the facts that the judge needs about them. */
 import { createHash } from 'node:crypto';
-import { mkdirSync, truncateSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readdirSync, statSync, truncateSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import type { State, TrueEntry } from './state.ts';
 
@@ -39,7 +39,7 @@ export interface SimulatedFile {
   damage?: readonly Damage[];
 }
 
-/** One operand of `recover`. */
+/** One operand of `recover` or of a reader. */
 export interface Input {
   kind: 'directory' | 'database' | 'backup' | 'edited' | 'result';
   label: string;
@@ -49,6 +49,10 @@ export interface Input {
   memberId?: bigint;
   /** Highest index that the files show to be committed. */
   commit?: number;
+  /** The last entry that the member of a directory has applied. */
+  served?: TrueEntry | undefined;
+  /** The time at which a backup was taken, and its cluster. */
+  taken?: { timeMs: number; clusterId: bigint };
   /** The state of an earlier result that was PARTIAL. */
   lossyState?: State | undefined;
   /** Whether such a result was made from several histories, so that it can be of another one than `last`. */
@@ -85,6 +89,15 @@ export function writeInput(path: string, { kind, files }: Input): void {
     writeFileSync(join(path, file.path), content);
     if (file.sizeBytes && !hasDamage(file, 'cut')) truncateSync(join(path, file.path), file.sizeBytes);
   }
+}
+
+/** Returns a text that changes with every write below `folder`. */
+export function fingerprintsIn(folder: string): string {
+  const lines = readdirSync(folder, { recursive: true, encoding: 'utf8' }).map((name) => {
+    const { ino, size, mtimeNs, ctimeNs } = statSync(join(folder, name), { bigint: true });
+    return [name, ino, size, mtimeNs, ctimeNs].join();
+  });
+  return lines.sort().join('\n');
 }
 
 export function describeInput({ label, files, last }: Input): string {

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { projectRoot } from '../../support/project.ts';
 import { SEED } from '../../support/tier.ts';
 import type { Fault } from './judge.ts';
-import { runTries, SCENARIOS, type TryReport } from './tries.ts';
+import { READERS_START, runTries, SCENARIOS, type TryReport } from './tries.ts';
 
 const TABLE = readFileSync(join(projectRoot(), 'test/fuzz/simulation/regressions.txt'), 'utf8');
 
@@ -19,6 +19,8 @@ const TOTAL_COUNT = 5000;
 /** Tries of each scenario but the first, which gets the rest. */
 const OTHER_COUNT = 800;
 const FIRST_COUNT = TOTAL_COUNT - REGRESSIONS.length - (SCENARIOS.length - 1) * OTHER_COUNT;
+/** The first try of the readers in each tier, and the one after its last, counted from `READERS_START`. */
+const READER_TRIES = { fast: [50, 100] } as const;
 /** Tries in one test. The runner ends a process that is silent for too long. */
 const BATCH_SIZE = 200;
 
@@ -45,6 +47,7 @@ const EXCUSED: Record<NonNullable<Fault['excuse']>, Partial<Record<number, numbe
     1793044464: [14355],
     4270773930: [1789],
   },
+  'without-wal': {},
 };
 
 /** Asserts that a try kept the promise of its verdict, and its property. With `seed`, also compares its excuses. */
@@ -59,18 +62,29 @@ export function assertKept(report: TryReport, seed: number | undefined): void {
   if (used.join() !== pinned.join()) assert.fail(`EXCUSED expects [${pinned.join()}]: ${report.describe()}`);
 }
 
-/** Yields the arguments of `test` for each batch of the scenarios. */
-export function* batchesOf(
-  scenarios: typeof SCENARIOS,
-): Generator<[title: string, run: () => Promise<void>]> {
+/** The arguments of `test`. */
+type Batch = [title: string, run: () => Promise<void>];
+
+function* batchesIn(title: string, [start, end]: readonly [number, number]): Generator<Batch> {
+  for (let first = start; first < end; first += BATCH_SIZE) {
+    const run = async (): Promise<void> => {
+      for await (const report of runTries(Math.min(BATCH_SIZE, end - first), first))
+        assertKept(report, SEED === PINNED_SEED ? SEED : undefined);
+    };
+    yield [`${title}, from try ${first}`, run];
+  }
+}
+
+/** Yields each batch of the scenarios of `recover`. */
+export function* batchesOf(scenarios: typeof SCENARIOS): Generator<Batch> {
   for (const { name, start } of scenarios) {
     const end = start + (start === 0 ? FIRST_COUNT : OTHER_COUNT);
-    for (let first = start; first < end; first += BATCH_SIZE) {
-      const run = async (): Promise<void> => {
-        for await (const report of runTries(Math.min(BATCH_SIZE, end - first), first))
-          assertKept(report, SEED === PINNED_SEED ? SEED : undefined);
-      };
-      yield [`keeps the promise of each verdict with ${name}, from try ${first}`, run];
-    }
+    yield* batchesIn(`keeps the promise of each verdict with ${name}`, [start, end]);
   }
+}
+
+/** Yields each batch of the readers' tries that a tier adds to the one before it. */
+export function readerBatches(tier: keyof typeof READER_TRIES): Generator<Batch> {
+  const [start, end] = READER_TRIES[tier];
+  return batchesIn('answers with what the member served', [READERS_START + start, READERS_START + end]);
 }

@@ -5,7 +5,7 @@ import { type Moment, SimulatedCluster } from './cluster.ts';
 import type { RaftMember } from './raft-member.ts';
 import { drawRequest, type Workload } from './requests.ts';
 
-type Step = (cluster: SimulatedCluster, random: Random) => Promise<void> | void;
+export type Step = (cluster: SimulatedCluster, random: Random) => Promise<void> | void;
 
 const STEP_COUNT = 24;
 
@@ -52,7 +52,7 @@ async function restartAll(cluster: SimulatedCluster, random: Random): Promise<vo
     if (!member.isRunning) await cluster.restart(member, random.chance(0.3));
 }
 
-const STEPS = {
+export const STEPS = {
   compact(cluster, random) {
     const revision = Math.max(1, cluster.revision - random.pick([0, 3, 10, 30]));
     cluster.propose(compact(revision));
@@ -144,21 +144,38 @@ const WEIGHTS: Record<keyof typeof STEPS, number> = {
   force: 1,
 };
 
+/** Returns each step as often as its weight says. */
+export function weighted<Name extends string>(
+  steps: Record<Name, Step>,
+  weights: Partial<Record<Name, number>>,
+): Step[] {
+  return Object.entries<Step>(steps).flatMap(([name, step]) =>
+    Array.from({ length: weights[name as Name] ?? 0 }, () => step),
+  );
+}
+
+/** Runs random steps with writes between them, and ends with a moment. */
+export async function live(
+  cluster: SimulatedCluster,
+  random: Random,
+  steps: readonly Step[],
+  count = STEP_COUNT,
+): Promise<void> {
+  for (let i = 0; i < count; i++) {
+    await random.pick(steps)(cluster, random);
+    await write(cluster, random, random.below(7));
+  }
+  await (random.chance(0.5) ? STEPS.stop(cluster) : STEPS.kill(cluster));
+}
+
 /** Returns the moments of a random history. */
 export function drawHistory(random: Random, workload?: Workload): Promise<Moment[]> {
-  const steps = Object.entries(STEPS).flatMap(([name, step]) =>
-    Array.from({ length: WEIGHTS[name as keyof typeof STEPS] }, (): Step => step),
-  );
   return simulate(
     random,
     async (cluster) => {
       await cluster.start(random.pick([1, 1, 3, 3, 3, 5]));
       await write(cluster, random, 10);
-      for (let i = 0; i < STEP_COUNT; i++) {
-        await random.pick(steps)(cluster, random);
-        await write(cluster, random, random.below(7));
-      }
-      await (random.chance(0.5) ? STEPS.stop(cluster) : STEPS.kill(cluster));
+      await live(cluster, random, weighted(STEPS, WEIGHTS));
     },
     workload,
   );

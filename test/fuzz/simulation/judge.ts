@@ -10,7 +10,7 @@ import { ancestorsOf, isSameState, leaseAndValueOf, newestOf, type TrueEntry } f
 export interface Fault {
   kind: string;
   detail: string;
-  excuse?: 'unprotected-bytes' | 'clean-end' | 'like-an-ancestor' | undefined;
+  excuse?: 'unprotected-bytes' | 'clean-end' | 'like-an-ancestor' | 'without-wal' | undefined;
 }
 
 /** A key whose record in the result is not the true one. */

@@ -166,6 +166,7 @@ export class RaftMember {
       last: this.entries.at(-1)!,
       memberId: this.identity.id,
       commit: Math.max(stored, this.#saved.commit),
+      served: this.entries[this.hardState.commit - 1],
     };
   }
 

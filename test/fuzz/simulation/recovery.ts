@@ -1,5 +1,5 @@
 /** Runs `recover` on simulated inputs, as a black box. */
-import { readdirSync, readFileSync, statSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { ToolError } from '../../../src/errors.ts';
 import { plainContext } from '../../../src/context.ts';
@@ -8,7 +8,7 @@ import { recover } from '../../../src/recovery/recover.ts';
 import { readLost } from '../../support/recovery-truth.ts';
 import { UNSYNCED_DISK } from '../../support/simulated-member.ts';
 import type { TryOptions } from './draw.ts';
-import { describeInput, type Input, writeInput } from './files.ts';
+import { describeInput, fingerprintsIn, type Input, writeInput } from './files.ts';
 import { type State, stateOf, viewOf } from './state.ts';
 
 export interface Result {
@@ -69,14 +69,6 @@ function readResult(report: RecoverReport, files: { output: string; lost: string
       rangeEnd === undefined ? key === name : key! <= name && (rangeEnd === '\0' || name < rangeEnd),
     );
   return { verdict: report.verdict, report, bytes, state: stateOf(viewOf(bytes)), names };
-}
-
-function fingerprintsIn(folder: string): string {
-  const lines = readdirSync(folder, { recursive: true, encoding: 'utf8' }).map((name) => {
-    const { ino, size, mtimeNs, ctimeNs } = statSync(join(folder, name), { bigint: true });
-    return [name, ino, size, mtimeNs, ctimeNs].join();
-  });
-  return lines.sort().join('\n');
 }
 
 /** Returns the verdict, or the code of the error. */

@@ -12,7 +12,7 @@ import { swap } from '../../support/workloads.ts';
 const KEY_COUNT = 48;
 const NAME_COUNT = 4;
 
-export type Workload = (random: Random, applier: Applier) => Request;
+export type Workload = (random: Random, applier: Applier, timeMs: number) => Request;
 
 /** Returns a value that no other request has. One in fifty needs an overflow page. */
 function drawUniqueValue(random: Random): string {
@@ -20,7 +20,15 @@ function drawUniqueValue(random: Random): string {
 }
 
 /** Returns a request of any kind that needs no authentication. */
-export function drawRequest(random: Random, { keys, leases }: Applier, drawValue = drawUniqueValue): Request {
+export function drawRequest(random: Random, applier: Applier): Request {
+  return drawWithValue(random, applier, drawUniqueValue);
+}
+
+function drawWithValue(
+  random: Random,
+  { keys, leases }: Applier,
+  drawValue: typeof drawUniqueValue,
+): Request {
   const drawKey = (): string => `/k/${String(random.below(KEY_COUNT)).padStart(2, '0')}`;
   const key = drawKey();
   const value = drawValue(random);
@@ -58,7 +66,7 @@ export function drawRequest(random: Random, { keys, leases }: Applier, drawValue
 
 /** Like {@link drawRequest}, but the clients often repeat a put. */
 export function drawRepeated(random: Random, applier: Applier): Request {
-  return drawRequest(random, applier, () => random.pick(['on', 'off', 'a value that is written often']));
+  return drawWithValue(random, applier, () => random.pick(['on', 'off', 'a value that is written often']));
 }
 
 /** Like {@link drawRequest}, but the clients also turn authentication and NOSPACE on and off, and are often refused. */
@@ -104,4 +112,31 @@ export function drawConditional(random: Random, { keys, leases }: Applier): Requ
   if (random.chance(0.1)) return swap(key, value, Math.max(0, seen - 1 - random.below(20)));
   if (seen === 0 || random.chance(0.9)) return { txn: conditional };
   return { txn: { ...conditional, success: [{ requestDeleteRange: remove(key).deleteRange }] } };
+}
+
+/** Returns a write to one of three keys, so that a compaction leaves few records by which to tell two histories apart. */
+export function drawHot(random: Random): Request {
+  const key = `/k/1${random.below(3)}`;
+  return random.chance(0.9) ? put(key, drawUniqueValue(random)) : remove(key);
+}
+
+/** The keys of the node leases. Their renewals are the only writes that hold a time. */
+export const RENEWAL_PREFIX = '/registry/leases/kube-node-lease/';
+/** Size of a ConfigMap's data, so that it fills a whole page. */
+const LARGE_SIZE = 9000;
+
+/** Adds Kubernetes objects to a workload: `share` of the requests renew a node lease, and a few write a large ConfigMap. */
+export function withKubernetes(workload: Workload, share: number): Workload {
+  return (random, applier, timeMs) => {
+    const name = `n${random.below(2)}`;
+    if (random.chance(share)) {
+      const spec = { renewTime: new Date(timeMs).toISOString().replace('Z', '000Z') };
+      const lease = { apiVersion: 'coordination.k8s.io/v1', kind: 'Lease', metadata: { name }, spec };
+      return put(RENEWAL_PREFIX + name, JSON.stringify(lease));
+    }
+    if (random.chance(0.98)) return workload(random, applier, timeMs);
+    const data = { text: ''.padEnd(LARGE_SIZE, `${random.u32()},`) };
+    const configMap = { apiVersion: 'v1', kind: 'ConfigMap', metadata: { name, namespace: 'shop' }, data };
+    return put(`/registry/configmaps/shop/${name}`, JSON.stringify(configMap));
+  };
 }

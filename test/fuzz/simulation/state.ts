@@ -4,7 +4,7 @@ import { MemorySource } from '../../../src/base/fs/source.ts';
 import { latin1 } from '../../../src/base/bytes/order.ts';
 import { keyValue } from '../../../src/format/proto/mvccpb.ts';
 import type { CommittedEntry } from '../../../src/store/apply/applier.ts';
-import type { BackendView } from '../../../src/store/backend/backend.ts';
+import type { BackendView, Pair } from '../../../src/store/backend/backend.ts';
 import { BoltView } from '../../../src/store/backend/bolt-view.ts';
 
 export interface State {
@@ -27,17 +27,22 @@ export interface TrueEntry extends CommittedEntry {
   history: number;
   /** The entry before it. For the first entry after a restore, the last entry of the backup. */
   parent: TrueEntry | undefined;
+  /** Time of the proposal, in milliseconds since 1970. */
+  timeMs: number;
+  /** The rows that it has added to bucket `key`. */
+  records: Pair[];
   state: State;
   voters: bigint[];
 }
 
 const STATE_BUCKETS = ['lease', 'authUsers', 'authRoles'];
-const REVISION_SIZE = 17;
+/** Size of a key in bucket `key`. That of a tombstone is longer. */
+export const REVISION_SIZE = 17;
 
 export const viewOf = (file: Uint8Array): BackendView => new BoltView(new MemorySource(file));
 
 const digestOf = (lines: string[]): string => createHash('sha1').update(lines.join('\n')).digest('hex');
-const mainOf = (revision: Uint8Array): number => Number(Buffer.from(revision).readBigUInt64BE());
+export const mainOf = (revision: Uint8Array): number => Number(Buffer.from(revision).readBigUInt64BE());
 
 export function stateOf(rows: BackendView): State {
   const keys = new Map<string, string>();

@@ -3,23 +3,26 @@ import { createHash } from 'node:crypto';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { randomFor } from '../../support/mutate.ts';
+import { type Random, randomFor } from '../../support/mutate.ts';
 import { SEED } from '../../support/tier.ts';
 import { hasSilentDamage } from './assumptions.ts';
 import type { Moment } from './cluster.ts';
 import { drawInputs, drawOptions, withDamage, withHiddenDamage } from './draw.ts';
-import { damagedBytes } from './files.ts';
+import { damagedBytes, type Input } from './files.ts';
 import { drawHistory } from './history.ts';
 import { type Fault, judge } from './judge.ts';
 import { PROPERTIES, resultAsInput, type Try } from './properties.ts';
+import { drawReaderHistory } from './readers/history.ts';
+import { tryReader } from './readers/try.ts';
 import { describeRecovery, outcomeOf, type Recovery, runRecovery } from './recovery.ts';
 import { drawConditional, drawRepeated, drawRequest, drawRestricted } from './requests.ts';
 
 export interface TryReport {
   number: number;
-  /** The verdict or error code of the drawn inputs. */
+  /** The verdict or error code of `recover`, or the ending of a reader. */
   outcome: string;
-  recoveryCount: number;
+  /** The kind of inputs, among whose tries the share of the outcome is counted. */
+  group: string;
   /** Hash of the drawn history, files, damage and options. It changes if the number comes to mean another case. */
   digest: string;
   faults: Fault[];
@@ -27,7 +30,14 @@ export interface TryReport {
   describe(): string;
 }
 
-const TRIES_PER_HISTORY = 25;
+/** The result of one try. `inputs` and `choices` are all that it has drawn. */
+interface Trial extends Pick<TryReport, 'outcome' | 'group' | 'faults'> {
+  drawn: Array<{ inputs: readonly Input[]; choices: object }>;
+  describe(): string[];
+}
+
+/** Tries that share a history. A reader is cheaper than a recovery. */
+const TRIES_PER_HISTORY = { recover: 25, readers: 50 };
 const DIGEST_LENGTH = 8;
 
 /** The kinds of try. Each has the numbers from its `start`, so a new one does not change the tries of the others. */
@@ -37,6 +47,9 @@ export const SCENARIOS = [
   { name: 'only conditional writes', start: 2_000_000, workload: drawConditional, damage: withHiddenDamage },
   { name: 'repeated values', start: 3_000_000, workload: drawRepeated, damage: withDamage },
 ];
+
+/** The first number of the tries that ask a reader. */
+export const READERS_START = 10_000_000;
 
 const scenarioOf = (number: number): (typeof SCENARIOS)[number] =>
   SCENARIOS.findLast(({ start }) => start <= number)!;
@@ -49,11 +62,13 @@ export async function* runTries(count: number, start = 0, seed = SEED): AsyncGen
   const [first, end] = ONLY_TRY === undefined ? [start, start + count] : [ONLY_TRY, ONLY_TRY + 1];
   let moments: Moment[] = [];
   for (let number = first; number < end; number++) {
-    if (number === first || number % TRIES_PER_HISTORY === 0)
-      moments = await drawHistory(
-        randomFor(seed, 0, Math.floor(number / TRIES_PER_HISTORY)),
-        scenarioOf(number).workload,
-      );
+    const shareCount = TRIES_PER_HISTORY[number < READERS_START ? 'recover' : 'readers'];
+    if (number === first || number % shareCount === 0) {
+      const random = randomFor(seed, 0, Math.floor(number / shareCount));
+      moments = await (number < READERS_START
+        ? drawHistory(random, scenarioOf(number).workload)
+        : drawReaderHistory(random));
+    }
     const folder = mkdtempSync(join(tmpdir(), `etcdkit-try-${number}-`));
     try {
       yield await runTry({ seed, number }, moments, folder);
@@ -69,15 +84,46 @@ async function runTry(
   folder: string,
 ): Promise<TryReport> {
   const random = randomFor(seed, 1, number);
-  const moment = random.pick(moments);
-  const recoveries: Recovery[] = [];
-  const faults: Fault[] = [];
-  const drawn = createHash('sha256').update(moment.steps.join('\n'));
-  const run: Try['run'] = async (inputs, options) => {
-    drawn.update(JSON.stringify(options));
+  // A later moment has more backups, and more of them are of another history.
+  const moment = random.pick(number < READERS_START ? moments : [...moments, ...moments.slice(-2)]);
+  const trial: Trial = await (number < READERS_START
+    ? tryRecovery(random, moment, folder, scenarioOf(number).damage)
+    : tryReader(random, moment, folder));
+  const { outcome, group, faults } = trial;
+  const digest = digestOf(moment, trial);
+  const describe = (): string =>
+    [
+      `seed ${seed}, try ${number}, digest ${digest}; to repeat it and keep its files:`,
+      `ETCDKIT_SEED=${seed} ETCDKIT_TRY=${number} node dist/test/fuzz/simulation/count.js`,
+      ...faults.map(
+        ({ kind, detail, excuse }) => `${kind}${excuse ? ` (exempt: ${excuse})` : ''}: ${detail}`,
+      ),
+      `steps (term/index revision):\n  ${moment.steps.join('\n  ')}`,
+      ...trial.describe(),
+    ].join('\n');
+  return { number, digest, outcome, group, faults, describe };
+}
+
+function digestOf({ steps }: Moment, { drawn }: Trial): string {
+  const hash = createHash('sha256').update(steps.join('\n'));
+  for (const { inputs, choices } of drawn) {
+    hash.update(JSON.stringify(choices));
     // An earlier result is written by the code under test, not by the generator.
     for (const { files } of inputs.filter(({ kind }) => kind !== 'result'))
-      for (const file of files) drawn.update(file.path).update(damagedBytes(file) ?? '');
+      for (const file of files) hash.update(file.path).update(damagedBytes(file) ?? '');
+  }
+  return hash.digest('hex').slice(0, DIGEST_LENGTH);
+}
+
+async function tryRecovery(
+  random: Random,
+  moment: Moment,
+  folder: string,
+  damage: typeof withDamage,
+): Promise<Trial> {
+  const recoveries: Recovery[] = [];
+  const faults: Fault[] = [];
+  const run: Try['run'] = async (inputs, options) => {
     const name = `run-${recoveries.length}`;
     const recovery = await runRecovery(join(folder, name), inputs, options);
     recoveries.push(recovery);
@@ -85,7 +131,6 @@ async function runTry(
       faults.push({ ...fault, detail: `${name}: ${fault.detail}` });
     return recovery;
   };
-  const { damage } = scenarioOf(number);
   const inputs = drawInputs(random, moment, damage);
   const options = drawOptions(random, moment);
   const property = random.pick(PROPERTIES);
@@ -103,39 +148,39 @@ async function runTry(
   const recovery = await run(inputs, options);
   const broken = await property(recovery, { random, moment, run });
   if (broken) faults.push(broken);
-  const digest = drawn.digest('hex').slice(0, DIGEST_LENGTH);
-  const describe = (): string =>
-    [
-      `seed ${seed}, try ${number}, digest ${digest}; to repeat it and keep its files:`,
-      `ETCDKIT_SEED=${seed} ETCDKIT_TRY=${number} node dist/test/fuzz/simulation/count.js`,
-      ...faults.map(
-        ({ kind, detail, excuse }) => `${kind}${excuse ? ` (exempt: ${excuse})` : ''}: ${detail}`,
-      ),
-      `steps (term/index revision):\n  ${moment.steps.join('\n  ')}`,
-      ...recoveries.map(describeRecovery),
-    ].join('\n');
-  return { number, digest, outcome: outcomeOf(recovery), recoveryCount: recoveries.length, faults, describe };
+  return {
+    outcome: outcomeOf(recovery),
+    group: 'recover',
+    faults,
+    drawn: recoveries.map((done) => ({ inputs: done.inputs, choices: done.options })),
+    describe: () => recoveries.map(describeRecovery),
+  };
 }
 
-/** The numbers of the tries, by outcome and by class of fault. */
+/** The numbers of the tries of each group, by outcome and by class of fault. */
 export class Tally {
-  readonly #tries = new Map<string, number[]>();
+  readonly #groups = new Map<string, { count: number; tries: Map<string, number[]> }>();
 
-  add({ number, outcome, faults }: TryReport): void {
+  add({ number, outcome, group, faults }: TryReport): void {
     const classes = faults.map(({ kind, excuse }) =>
       excuse ? `exempt ${excuse}: ${kind}` : `FAULT ${kind}`,
     );
-    for (const name of new Set([`outcome ${outcome}`, ...classes])) {
-      if (!this.#tries.has(name)) this.#tries.set(name, []);
-      this.#tries.get(name)!.push(number);
-    }
+    const counted = this.#groups.getOrInsert(group, { count: 0, tries: new Map() });
+    counted.count++;
+    for (const name of new Set([`outcome ${outcome}`, ...classes]))
+      counted.tries.getOrInsert(name, []).push(number);
   }
 
-  /** Returns one line for each class, with its count and its first tries. */
+  /** Returns a heading for each group, and a line for each class, with its count, its share and its first tries. */
   lines(): string[] {
-    return [...this.#tries.keys()].sort().map((name) => {
-      const numbers = this.#tries.get(name)!;
-      return `${String(numbers.length).padStart(6)}  ${name}  (tries ${numbers.slice(0, 8).join(' ')})`;
+    return [...this.#groups.keys()].sort().flatMap((group) => {
+      const { count, tries } = this.#groups.get(group)!;
+      const rows = [...tries.keys()].sort().map((name) => {
+        const numbers = tries.get(name)!;
+        const share = `${((100 * numbers.length) / count).toFixed(1)} %`.padStart(7);
+        return `${String(numbers.length).padStart(6)}  ${share}  ${name}  (tries ${numbers.slice(0, 8).join(' ')})`;
+      });
+      return [`${group}: ${count} tries`, ...rows];
     });
   }
 }
