@@ -266,6 +266,7 @@ export const CODES = {
 
   'recover.nothing': ['call', 'the inputs hold no record and no complete WAL'],
   'recover.loss': ['call', 'data would be lost'],
+  'recover.doubt': ['call', 'recover would not vouch for the data that is shown'],
   'recover.until': ['call', 'the point to stop at cannot be found in the inputs'],
   'edit.in-place': ['call', 'a member cannot be edited in place'],
   'edit.rejected': ['call', 'an edit is not possible in this state'],

@@ -29,6 +29,10 @@ export interface TimeBracket {
 /** Maximum distance between two lease renewals at which other objects are not decoded. */
 const PRECISE_MS = 20_000;
 
+/** Returns whether two times are as close as the renewals of a running Kubernetes. */
+export const isPrecise = (before: { timeMs: number }, after: { timeMs: number }): boolean =>
+  after.timeMs - before.timeMs <= PRECISE_MS;
+
 export const isLeaseKey = (key: string): boolean => key.includes('/leases/');
 
 /** Collects the times of the records, in the order of their revisions. */
@@ -58,7 +62,7 @@ export class KubeClock {
 export async function bracketTime(rows: BackendView, timeMs: number, pacer: Pacer): Promise<TimeBracket> {
   const byLeases = bracket(await readClock(rows, pacer, isLeaseKey), timeMs);
   const { before, after } = byLeases;
-  if (before && after && after.timeMs - before.timeMs <= PRECISE_MS) return byLeases;
+  if (before && after && isPrecise(before, after)) return byLeases;
   return bracket(await readClock(rows, pacer), timeMs);
 }
 

@@ -26,7 +26,7 @@ import { originOf } from '../store/schema/origin.ts';
 import { assertUndamaged } from '../check/undamaged.ts';
 import { ignoreDataError } from '../errors.ts';
 import { readWal } from '../datadir/wal-reading.ts';
-import { planMember } from '../state/member-state.ts';
+import { judgeMember } from '../state/member-state.ts';
 
 /** The highest revision that a file or directory of the old cluster can have reached. */
 export interface OldRevision {
@@ -87,11 +87,13 @@ async function readFile(input: OpenedInput): Promise<number | undefined> {
 async function readMember(input: OpenedInput): Promise<number | undefined> {
   input.assertSound();
   const pacer = new Pacer({ signal: input.context.signal });
-  using member = await planMember([input], {}, pacer);
+  using member = await judgeMember(input, {}, pacer);
   const { kind, revision, index } = member.plan.base;
-  const { wal, damage } = member;
+  const { wal, damage, judgement } = member;
+  // The bound counts the writes that may not be committed.
+  const hasLoss = damage.length > 0 || judgement.losses.some((loss) => loss.kind !== 'uncommitted');
   // The older meta page can be from before a bump.
-  if (kind === 'older meta page' || damage.length > 0) return undefined;
+  if (kind === 'older meta page' || hasLoss) return undefined;
   const unapplied = wal.entries({ after: index!, upTo: wal.lastIndex });
   const bound = revision + countPossibleRevisions(unapplied);
   if (kind !== 'empty database') return bound;

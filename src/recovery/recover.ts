@@ -30,6 +30,7 @@ import { hasDatabaseRemains } from '../input/file-cause.ts';
 import type { OpenedInput } from '../input/input.ts';
 import { isNamedAsText } from '../backups/layouts.ts';
 import { listMemberFiles, mayHoldData } from '../input/member-files.ts';
+import { readTakenAtMs } from '../input/taken-at.ts';
 import { isS3Url } from '../input/s3/url.ts';
 import { schemaOfView } from '../datadir/schema-reader.ts';
 import { type Audit, auditResult } from './audit/audit.ts';
@@ -282,7 +283,8 @@ async function openOneHistory(
     throw error;
   });
   try {
-    const { plan, audit } = await planAndAudit(recoveryInputs, inputs, options, { unreadable, facts, disk });
+    const planning = { ...options, takenAtMs: Math.max(...inputs.map(readTakenAtMs)) };
+    const { plan, audit } = await planAndAudit(recoveryInputs, inputs, planning, { unreadable, facts, disk });
     const { base, replay, revision, until } = plan;
     const losses = mergeLosses(plan.losses, audit.losses);
     const verdict = losses.length > 0 ? 'PARTIAL' : audit.verdict;

@@ -1,26 +1,22 @@
-/**
- * The state of a stopped member, as the planner of `recover` chooses it. The audit does not run, so the state carries
- * only the doubts that the planner and the scan of the WAL already have. Nothing is written.
- */
-import { listNames } from '../base/fs/directory.ts';
+/** The state of a stopped member, as the planner of `recover` chooses it and its audit judges it. Nothing is written. */
 import type { Source } from '../base/fs/source.ts';
-import { plural } from '../base/text/humanize.ts';
 import type { Pacer } from '../base/work/pacer.ts';
-import { countWrites } from '../check/agreement/writes.ts';
-import { CorruptError, type ErrorCode, type Finding, findingOf, ignoreDataError } from '../errors.ts';
+import { ZeroSuspects } from '../check/zeroed-values.ts';
+import { CorruptError, type Finding, findingOf, ignoreDataError } from '../errors.ts';
 import { BoltFile } from '../format/bolt/file.ts';
-import { listMemberFiles, parseSnapIndex } from '../input/member-files.ts';
+import { ALARM_TYPE } from '../format/proto/rpcpb.ts';
 import type { OpenedInput } from '../input/input.ts';
 import { detectDataVersion } from '../datadir/data-version.ts';
-import type { EffectiveWal } from '../datadir/effective-wal.ts';
+import type { EffectiveWal, WalEntry } from '../datadir/effective-wal.ts';
 import { schemaOfView } from '../datadir/schema-reader.ts';
-import { describeMissingEntry, requireSegments } from '../datadir/wal-reading.ts';
+import { requireSegments } from '../datadir/wal-reading.ts';
 import { describeAmbiguous } from './uncertain-requests.ts';
 import { type Database, databaseIn } from '../store/database.ts';
 import { emptyDatabase } from '../store/empty-database.ts';
 import { describeUnused } from '../store/schema/origin.ts';
-import type { Loss } from '../recovery/evidence/losses.ts';
-import { STALE_KEYS } from '../store/mvcc/records.ts';
+import { eachRecord } from '../store/mvcc/records.ts';
+import { auditResult, auditSoundMember } from '../recovery/audit/audit.ts';
+import { findingOfLoss, Judgement } from './judgement.ts';
 import { NO_KEYS } from '../check/agreement/subject.ts';
 import { narrowView, type ShownPart } from '../recovery/evidence/shown-records.ts';
 import type { BackendView } from '../store/backend/backend.ts';
@@ -42,8 +38,9 @@ export interface MemberRows {
   /** The file under the rows of the plan. It is an empty database if the rows come from several places. */
   database: Database<Source>;
   wal: EffectiveWal | undefined;
-  /** The reasons why the state may be wrong or incomplete, or may not be the one that etcd serves. */
+  /** The damage of the files, and the losses that the planner knows. */
   damage: Finding[];
+  judgement: Judgement;
   /** Sentences on the parts that were not used, and on results that may differ from what the member served. */
   warnings: string[];
   /** Sentences on the entries that were applied and skipped. Empty if an undamaged database holds them all. */
@@ -52,11 +49,15 @@ export interface MemberRows {
   assertUnchanged(): void;
 }
 
-export interface MemberPlan extends MemberRows, Disposable {
+export interface MemberPlan extends Omit<MemberRows, 'judgement'>, Disposable {
   plan: RecoveryPlan;
   facts: InputFacts;
   wal: EffectiveWal;
+  /** Whether some records were left out of the checks. */
+  isNarrowed: boolean;
 }
+
+export type JudgedMember = MemberPlan & MemberRows;
 
 /** Names of the bases in messages. */
 export const BASE_NAMES: Record<RecoveryBaseKind, string> = {
@@ -68,39 +69,72 @@ export const BASE_NAMES: Record<RecoveryBaseKind, string> = {
   'salvaged records': 'the salvaged records',
 };
 
-/**
- * Plans the state of the member that is the first input; the caller disposes of it. Further inputs may supply its base.
- * Throws `wal.sequence` if the member has no WAL, and otherwise like `planRecovery`.
- */
-export async function planMember(
-  inputs: readonly [OpenedInput, ...OpenedInput[]],
+/** Plans and audits the state of a member; the caller disposes of it. Throws like {@link planMember}. */
+export async function judgeMember(
+  input: OpenedInput,
   options: MemberOptions,
   pacer: Pacer,
-): Promise<MemberPlan> {
-  if (options.shown !== NO_KEYS) return await planShown(inputs, options, pacer);
-  const member = await planShown(inputs, options, pacer).catch(ignoreDataError);
-  if (member?.damage.length === 0) return member;
+): Promise<JudgedMember> {
+  using held = new DisposableStack();
+  const planning = planMember(input, options, pacer);
   // Only the records can show the extent of the damage, and a way around it.
-  member?.[Symbol.dispose]();
-  return await planShown(inputs, { ...options, shown: undefined }, pacer);
+  let member = held.use(options.shown === NO_KEYS ? await planning.catch(ignoreDataError) : await planning);
+  const isSound = member !== undefined && input.damage.length === 0 && (await isSoundMember(member, options));
+  if (!member || (!isSound && member.isNarrowed))
+    member = held.use(await planMember(input, { ...options, shown: undefined }, pacer));
+  const { plan, facts, wal } = member;
+  const context = { facts, disk: input.context.disk };
+  const auditing = isSound
+    ? auditSoundMember(plan.claim, input, context)
+    : auditResult(plan.claim, [input], context);
+  const audit = await auditing.catch((error: unknown) => {
+    // A concurrent writer explains any other error.
+    member.assertUnchanged();
+    throw error;
+  });
+  const tail = (): Iterable<WalEntry> => wal.entries({ after: lastApplied(plan), upTo: wal.lastIndex });
+  const owned = held.move();
+  return {
+    ...member,
+    judgement: new Judgement(audit, input.name, tail),
+    [Symbol.dispose]: () => owned.dispose(),
+  };
 }
 
-async function planShown(
-  inputs: readonly [OpenedInput, ...OpenedInput[]],
+/** Returns whether nothing gives the audit a reason to read the records. */
+async function isSoundMember(member: MemberPlan, { shown }: MemberOptions): Promise<boolean> {
+  const { plan, rows, facts, damage, warnings, isNarrowed } = member;
+  if (plan.base.kind !== 'database' || damage.length > 0 || warnings.length > 0) return false;
+  if (shown === NO_KEYS) return true;
+  const { alarms } = schemaOfView(rows, plan.base.path, () => {});
+  if (alarms.some(({ alarm }) => alarm === ALARM_TYPE.corrupt)) return false;
+  const history = await facts.database(plan.base.path).live.findHistory(plan.rows);
+  if (history?.zeroSuspects.hasSeenZeros === false) return true;
+  if (!isNarrowed) return false;
+  const zeros = new ZeroSuspects();
+  await eachRecord(rows, { pacer: facts.pacer }, (record, { value }) => zeros.add(record, value));
+  return !zeros.hasSeenZeros;
+}
+
+/**
+ * Plans the state of a member, which no audit has judged yet; the caller disposes of it. Throws `wal.sequence` if the member
+ * has no WAL, and otherwise like `planRecovery`.
+ */
+export async function planMember(
+  member: OpenedInput,
   { shown, ...options }: MemberOptions,
   pacer: Pacer,
 ): Promise<MemberPlan> {
-  const [member] = inputs;
   const { walDir } = member.walFiles;
   requireSegments(walDir);
   const facts = new InputFacts(pacer, shown);
   let files: RecoveryInputs | undefined;
   try {
-    const read = await RecoveryInputs.read(inputs, facts);
+    const read = await RecoveryInputs.read([member], facts);
     files = read;
     const plan = await planRecovery(read, { ...options, keepsGaps: true }, pacer);
     const { wal } = read.wals.find(({ path }) => path === walDir)!;
-    const damage = [...(await listDamage(plan, read, member, pacer)), ...listForcedLoss(plan, wal, member)];
+    const damage = await listDamage(plan, read, member, pacer);
     const warnings = [...withoutRepeats(plan, read), ...describeOutcomes(plan, wal, options)];
     const isCurrent = warnings.length + damage.length === 0 && wal.lastIndex <= plan.base.index!;
     return {
@@ -109,6 +143,7 @@ async function planShown(
       facts,
       database: openBaseFile(plan, facts),
       wal,
+      isNarrowed: read.databases.some((database) => database.facts.live.shown !== undefined),
       damage,
       warnings,
       notes: isCurrent ? [] : describeEntries(plan, wal),
@@ -164,33 +199,9 @@ async function listDamage(
   const found = [plan.obstacle, own?.damage].flatMap((error) => (error ? findingOf(error) : []));
   for (const { name, origin } of files.derived.filter((database) => database.member))
     found.push({ ...lossy(describeUnused(name, origin!)), code: 'agreement.origin' });
-  found.push(...plan.losses.map((loss) => findingOfLoss(loss, member.name)));
-  if (!plan.claim.source)
-    return found.length > 0 ? found : [lossy('the state is built from salvaged records')];
-  const endLoss = findMissingEntries(plan, files, member);
-  return endLoss
-    ? [...found, lossy(`writes after revision ${plan.revision} may be lost: ${endLoss}`)]
-    : found;
-}
-
-/** Returns the reason why the member may have committed entries after those of the plan. */
-function findMissingEntries(
-  plan: RecoveryPlan,
-  { wals }: RecoveryInputs,
-  member: OpenedInput,
-): string | undefined {
-  const index = lastApplied(plan);
-  const snapIndexes = listNames(listMemberFiles(member).snapDir!).map((name) => parseSnapIndex(name) ?? 0);
-  const open = wals.find(({ endLoss }) => endLoss !== undefined);
-  const ahead = wals.find(({ wal }) => wal.commit > index);
-  return (
-    describeMissingEntry(
-      wals.map(({ wal }) => wal),
-      { index, snapIndex: Math.max(0, ...snapIndexes) },
-    ) ??
-    (open && `${open.path} ${open.endLoss}`) ??
-    (ahead && `${ahead.path} has committed entry ${index + 1}, which was not applied`)
-  );
+  found.push(...plan.losses.map((loss) => findingOfLoss(loss, member.name, 'agreement.state')));
+  const isUnexplained = !plan.claim.source && found.length === 0;
+  return isUnexplained ? [lossy('the state is built from salvaged records')] : found;
 }
 
 /** Returns the warnings of a plan, except those that name the damage which the state reports itself. */
@@ -219,24 +230,6 @@ export function describeOutcomes(
   return describeAmbiguous(replay, version);
 }
 
-/** Only the member's own database has the writes that `--force-new-cluster` has replaced in the WAL. */
-function listForcedLoss({ base, replay }: RecoveryPlan, wal: EffectiveWal, { name }: OpenedInput): Finding[] {
-  if (!replay || base.kind === 'database' || replay.from >= wal.lastForcedIndex) return [];
-  const message = `--force-new-cluster may have dropped acknowledged writes from the WAL, up to entry ${wal.lastForcedIndex}`;
-  return [{ code: 'wal.entry.gap', severity: 'lossy', where: { file: name }, message }];
-}
-
-const LOSS_CODES: Partial<Record<Loss['kind'], ErrorCode>> = {
-  entries: 'wal.entry.gap',
-  'later-writes': 'log.tail',
-};
-
-function findingOfLoss({ kind, message, revisions }: Loss, file: string): Finding {
-  const code = revisions ? 'mvcc.gap' : (LOSS_CODES[kind] ?? 'agreement.state');
-  const consequence = kind === 'revisions' ? `; ${STALE_KEYS}` : '';
-  return { code, severity: 'lossy', where: { file }, message: message + consequence };
-}
-
 /** Returns one sentence each for the entries that were applied to the base, and for those that were skipped. */
 function describeEntries(plan: RecoveryPlan, wal: EffectiveWal): string[] {
   const { base, replay, claim } = plan;
@@ -248,10 +241,7 @@ function describeEntries(plan: RecoveryPlan, wal: EffectiveWal): string[] {
   // The losses of any other state describe its entries.
   if (!claim.source) return to > from ? [applied] : [];
   if (wal.lastIndex <= to) return [applied];
-  const skipped = `${nameEntries(to + 1, wal.lastIndex)} skipped: not known to be committed`;
-  const writeCount = countWrites(wal.entries({ after: to, upTo: wal.lastIndex }));
-  const remedy = `${plural(writeCount, 'skipped write')} may have been acknowledged; a backup by save --keep-tail has all`;
-  return [applied, skipped, ...(writeCount > 0 ? [remedy] : [])];
+  return [applied, `${nameEntries(to + 1, wal.lastIndex)} skipped: not known to be committed`];
 }
 
 function nameEntries(first: number, last: number): string {

@@ -1,12 +1,17 @@
 /** The order in which backups are tried for a point, and the nearest points if none has it. */
 import { basename } from 'node:path';
-import { option } from '../base/text/shell.ts';
+import { argument, option } from '../base/text/shell.ts';
 import { formatTime } from '../base/text/time.ts';
 import type { Pacer } from '../base/work/pacer.ts';
 import { readClock } from '../check/kube-clock.ts';
 import type { Context } from '../context.ts';
 import type { EffectiveWal } from '../datadir/effective-wal.ts';
-import { ToolError } from '../errors.ts';
+import { CorruptError, RefusedError, ToolError } from '../errors.ts';
+import type { OpenedInput } from '../input/input.ts';
+import { readTakenAtMs } from '../input/taken-at.ts';
+import type { InputFacts } from '../recovery/evidence/facts.ts';
+import { RecoveryInputs } from '../recovery/planner/inputs/inputs.ts';
+import { BoltView } from '../store/backend/bolt-view.ts';
 import { inOrderOfTime } from '../backups/order.ts';
 import { listBackups, noBackupError } from '../input/backup-list.ts';
 import { FAILED_SUFFIX, parseBackupName } from '../backups/name.ts';
@@ -16,9 +21,11 @@ import {
   consistentIndexOf,
   type ResolvedUntil,
   resolveInMember,
+  UndatedError,
   type Until,
 } from '../recovery/evidence/until.ts';
 import type { BackendView } from '../store/backend/backend.ts';
+import { EMPTY_STORE_REVISION } from '../store/mvcc/newest-revision.ts';
 
 /** Rows that hold every revision from `compactRevision` to `revision`. */
 export interface Span {
@@ -27,10 +34,26 @@ export interface Span {
   compactRevision: number;
   /** The WAL that has led to them. */
   wal?: EffectiveWal | undefined;
-  /** Whether they are those of a data directory. */
-  isMember?: boolean;
-  /** Whether no later write is known, so that any later time means `revision`. */
-  isNewest?: boolean;
+  /** The time up to which they have every write. */
+  takenAtMs: number;
+}
+
+/** Reads the position of a backup, and checks none of its records. Throws if it is no backup, or has no readable tree. */
+export async function peekAtBackup(
+  backup: OpenedInput,
+  facts: InputFacts,
+): Promise<{ files: RecoveryInputs; span: Span }> {
+  backup.assertSound();
+  if (!backup.isFile) throw new CorruptError('kind.unknown', `it is a ${backup.kind}, and not a backup`);
+  const files = await RecoveryInputs.read([backup], facts);
+  const [database] = files.databases;
+  const tree = database?.live;
+  if (!tree) throw database?.damage ?? new CorruptError('kind.unknown', 'it holds no database');
+  const { revision, compactRevision, source } = tree;
+  return {
+    files,
+    span: { rows: new BoltView(source), revision, compactRevision, takenAtMs: readTakenAtMs(backup) },
+  };
 }
 
 /** Returns the point, or whether the span is `later` or `earlier` than it. */
@@ -41,9 +64,10 @@ export async function placePoint(
 ): Promise<ResolvedUntil | 'later' | 'earlier'> {
   try {
     const point = await resolveInMember(until, { ...span, pacer }, { wal: span.wal, path: '' });
-    if (point.revision > span.revision || (point.isOpenEnded && !span.isNewest)) return 'earlier';
+    if (point.revision > span.revision) return 'earlier';
     return point.revision < span.compactRevision ? 'later' : point;
   } catch (error) {
+    if (error instanceof ToolError && error.code === 'mvcc.future') return 'earlier';
     if (!(error instanceof ToolError) || !['recover.until', 'mvcc.compacted'].includes(error.code))
       throw error;
     return 'index' in until && !span.wal && until.index > consistentIndexOf(span.rows) ? 'earlier' : 'later';
@@ -72,7 +96,8 @@ export async function listPastBackups(
   if (list.backups.length === 0) throw noBackupError(list);
   const isCandidate = (path: string): boolean => {
     const own = parseBackupName(basename(path))?.clusterId;
-    const isForeign = own !== undefined && own !== (clusterId ?? own);
+    // Before a restore, the cluster had another id. The refusal for such a time names the backup.
+    const isForeign = own !== undefined && own !== (clusterId ?? own) && !(until && 'timeMs' in until);
     return !list.isFolder || (path !== skipped && !isForeign && !FAILED_SUFFIX.test(path));
   };
   const isLater = (path: string): boolean => {
@@ -98,36 +123,28 @@ interface NearestPoint {
 const describePoint = ({ revision, timeMs }: NearestPoint): string =>
   `revision ${revision}${timeMs === undefined ? '' : ` (about ${formatTime(timeMs)})`}`;
 
-const memberAdvice = (backups: string): string =>
-  `pass the data directory of a member as the input, with ${option('backups', backups)}`;
-
-/** Returns the error for a time after the last dated write of a folder's newest backup. */
-export async function afterNewestError(
-  { backups, until }: { backups: string; until: Until },
-  { rows, revision }: Span,
-  pacer: Pacer,
-): Promise<ToolError> {
-  const end = describePoint({ revision, timeMs: (await readClock(rows, pacer)).at(-1)?.timeMs });
-  return new ToolError(
-    'mvcc.future',
-    `cannot read ${formatUntil(until)}: the newest backup in ${backups} ends at ${end}`,
-    { hint: `ask for revision ${revision}, or ${memberAdvice(backups)}` },
-  );
+interface MissedRequest {
+  backups: string;
+  until: Until | undefined;
+  own: Span;
+  hasWal: boolean;
+  isWhole?: boolean | undefined;
 }
 
 /** Collects the ends of the spans on both sides of a point. */
 export class Misses {
   readonly #input: string;
-  readonly #request: { backups: string; until: Until | undefined; own: Span | undefined };
+  readonly #request: MissedRequest;
   readonly #pacer: Pacer;
   #before: NearestPoint | undefined;
   #after: NearestPoint | undefined;
+  /** The newest backup of another history that holds the point. */
+  #rival: string | undefined;
+  #hasTimes = false;
+  /** Whether a span has every revision of the input's history. */
+  #isComplete = false;
 
-  constructor(
-    input: string,
-    request: { backups: string; until: Until | undefined; own: Span | undefined },
-    pacer: Pacer,
-  ) {
+  constructor(input: string, request: MissedRequest, pacer: Pacer) {
     this.#input = input;
     this.#request = request;
     this.#pacer = pacer;
@@ -138,37 +155,65 @@ export class Misses {
     side: Side,
     { rows, revision, compactRevision }: Span,
   ): Promise<Side> {
-    const { until } = this.#request;
+    const { until, own } = this.#request;
     const clock = until && 'timeMs' in until ? await readClock(rows, this.#pacer) : [];
-    if (side === 'earlier' && revision > (this.#before?.revision ?? 0))
+    this.#hasTimes ||= clock.length > 0;
+    this.#isComplete ||= compactRevision <= 0 && revision >= own.revision;
+    if (side === 'earlier' && revision > (this.#before?.revision ?? EMPTY_STORE_REVISION))
       this.#before = { revision, timeMs: clock.at(-1)?.timeMs };
-    const first = Math.max(compactRevision, 1);
-    if (side === 'later' && first < (this.#after?.revision ?? Infinity))
-      this.#after = { revision: first, timeMs: clock.find((dated) => dated.revision >= first)?.timeMs };
+    const dated = clock.find((each) => each.revision >= compactRevision);
+    // The first revision of a cluster has no keys.
+    const first = compactRevision > EMPTY_STORE_REVISION ? compactRevision : dated?.revision;
+    if (side === 'later' && first !== undefined && first < (this.#after?.revision ?? Infinity))
+      this.#after = { revision: first, timeMs: dated?.timeMs };
     return side;
   }
 
+  addRival(path: string): void {
+    this.#rival ??= path;
+  }
+
   async toError(): Promise<ToolError> {
-    const { backups, until, own } = this.#request;
-    if (own) await this.add('later', own);
+    const { backups, until, own, hasWal, isWhole } = this.#request;
+    await this.add('later', own);
     const subject = !until
       ? 'the history'
       : 'revision' in until
         ? `revision ${until.revision}`
         : formatUntil(until);
-    const hasWal = own?.isMember ?? true;
-    const gap = hasWal ? `, and the WAL of ${this.#input} reaches back to none before it` : '';
-    const reason = `no backup in ${backups} holds it${gap}`;
-    const otherWay = hasWal ? 'try the directory of another member' : memberAdvice(backups);
+    const isTime = until !== undefined && 'timeMs' in until;
+    if (this.#rival !== undefined && (hasWal || isTime))
+      return new RefusedError(
+        'agreement.cluster',
+        `cannot read ${subject}: ${this.#rival} holds it, but is of another history than ${this.#input}`,
+        { hint: `to read that history, pass ${argument(this.#rival)} as the input` },
+      );
+    if (isTime && !this.#hasTimes) return new UndatedError(until.timeMs);
     const nearest = [this.#before ?? [], this.#after ?? []].flat();
-    const revisions = nearest.map(({ revision }) => revision).join(' or ');
-    const points = nearest.map(describePoint).join(' and ');
     const isPoint = nearest.length > 0 && until !== undefined && !('deletedKey' in until);
+    const points = nearest.map(describePoint).join(' and ');
     const others = isPoint
       ? `; the nearest that can be read ${nearest.length > 1 ? 'are' : 'is'} ${points}`
       : '';
-    return new ToolError('mvcc.compacted', `cannot read ${subject}: ${reason}${others}`, {
-      hint: isPoint ? `ask for revision ${revisions}, or ${otherWay}` : undefined,
-    });
+    const revisions = `ask for revision ${nearest.map(({ revision }) => revision).join(' or ')}`;
+    if (this.#isComplete && !isWhole)
+      return new ToolError(
+        'recover.until',
+        `cannot read ${subject}: it is not in the whole history of ${this.#input}${others}`,
+        {
+          hint: isPoint ? revisions : undefined,
+        },
+      );
+    const gap = hasWal ? `, and the WAL of ${this.#input} reaches back to none before it` : '';
+    const otherWay = hasWal
+      ? 'try the directory of another member'
+      : `pass the data directory of a member as the input, with ${option('backups', backups)}`;
+    return new ToolError(
+      'mvcc.compacted',
+      `cannot read ${subject}: no backup in ${backups} holds it${gap}${others}`,
+      {
+        hint: isPoint ? `${revisions}, or ${otherWay}` : undefined,
+      },
+    );
   }
 }

@@ -9,50 +9,42 @@ import type { Source } from '../base/fs/source.ts';
 import { option, sh, type ShellText } from '../base/text/shell.ts';
 import { Pacer } from '../base/work/pacer.ts';
 import { withVerify } from '../check/advice.ts';
-import { checkTruncation } from '../check/database.ts';
 import {
   CorruptError,
   type ErrorCode,
   type Finding,
-  findingOf,
   type FindingSink,
   isDataError,
   ToolError,
   UnsupportedError,
 } from '../errors.ts';
-import { BoltFile } from '../format/bolt/file.ts';
-import { checkMetas } from '../format/bolt/meta.ts';
 import type { Keyring } from '../format/kube/encryption.ts';
 import type { IncludedFiles } from '../input/included-files.ts';
 import { openConsistentCopy } from '../input/consistent-copy.ts';
 import type { Context } from '../context.ts';
 import { inputDisplayName, type InputOptions, type OpenedInput, openInput } from '../input/input.ts';
+import { readTakenAtMs } from '../input/taken-at.ts';
 import { type InputPaths, recognise } from '../datadir/paths.ts';
 import type { BackendView } from '../store/backend/backend.ts';
-import {
-  assertHasRoot,
-  assertUnchanged,
-  checkLostBuckets,
-  type Database,
-  openDatabase,
-} from '../store/database.ts';
+import { assertUnchanged, type Database, openDatabase } from '../store/database.ts';
 import { DigestCheck } from '../store/digest-check.ts';
 import { AtRevision } from '../store/mvcc/at-revision.ts';
 import { assertHeldRevision } from '../store/mvcc/held-revision.ts';
 import type { KeyEntry } from '../store/mvcc/key-directory.ts';
 import { valueOf } from '../store/mvcc/key-value.ts';
 import { schemaOfView } from '../datadir/schema-reader.ts';
-import { decodeMark, FINISHED_KEY, SCHEDULED_KEY } from '../store/mvcc/marks.ts';
-import { EMPTY_STORE_REVISION, lastRecordRevision } from '../store/mvcc/newest-revision.ts';
 import { encodeRevision } from '../store/mvcc/record.ts';
 import { ORIGIN_KEY, originOf } from '../store/schema/origin.ts';
-import type { MemberPlan, MemberRows } from './member-state.ts';
-import type { Span } from './past-search.ts';
-import type { Past } from './past.ts';
-import { LenientView } from './lenient-view.ts';
 import type { Until } from '../recovery/evidence/until.ts';
 import type { ShownPart } from '../recovery/evidence/shown-records.ts';
 import { disposableList } from '../base/closing.ts';
+import { HeldFindings } from './held-findings.ts';
+import type { Judgement } from './judgement.ts';
+import type { JudgedMember } from './member-state.ts';
+import { type Newest, readNewest } from './newest.ts';
+import type { Past } from './past-base.ts';
+import type { PastRequest } from './past.ts';
+import { ShownDamage } from './shown-damage.ts';
 
 export interface StateOptions extends Pick<InputOptions, 'takesNewest'> {
   /** The words that name `revision` in a hint. Defaults to `--rev`. */
@@ -84,6 +76,8 @@ export interface StateOptions extends Pick<InputOptions, 'takesNewest'> {
   isVerified?: boolean | undefined;
   /** The part that the caller reads. For a member, only that is compared with the WAL, and scans may leave out the rest. */
   shown?: ShownPart | undefined;
+  /** Whether the result of a partial recovery is no damage, because the caller only takes what it has. */
+  acceptsPartial?: boolean | undefined;
   /** Receives each finding once. */
   report: FindingSink;
 }
@@ -101,6 +95,8 @@ export class State {
   readonly rows: BackendView;
   /** The same rows, up to the newest revision. */
   readonly newestRows: BackendView;
+  /** The WAL that has led to the rows. */
+  readonly wal: Newest['wal'];
   /** Whether etcd runs on the input. */
   readonly isLive: boolean;
   /** Whether a partial recovery has written the input, so that keys may be missing or old. */
@@ -110,6 +106,8 @@ export class State {
   /** The same without `--backups`, for a command that takes no point. */
   readonly ownFlags: ShellText;
   readonly revision: number;
+  /** The same, if it is a point that no later write can change. */
+  readonly pointRevision: number | undefined;
   /** Newest stored revision, even if an older one was requested. */
   readonly newestRevision: number;
   /** Compaction revision, or −1 if never compacted. */
@@ -125,6 +123,8 @@ export class State {
    * input is known to be unchanged.
    */
   readonly report: FindingSink;
+  /** A reader passes it each value that it shows, unless it has the value from this state's methods. */
+  readonly shown: ShownDamage;
   /** Returns the first finding so far that is more than a note. */
   readonly firstDamage: () => Finding | undefined;
   /**
@@ -133,7 +133,7 @@ export class State {
    */
   readonly settle: () => void;
   /**
-   * Waits for the SHA-256 of a backup, and reports a mismatch. `readState` calls it at the end, so only a reader that
+   * Waits for the SHA-256 of a backup, and reports a mismatch and zeroed values. `readState` calls it at the end, so only a reader that
    * acts on {@link firstDamage} needs it.
    */
   readonly checkDigest: () => Promise<void>;
@@ -145,17 +145,20 @@ export class State {
     this.database = fields.database;
     this.rows = fields.rows;
     this.newestRows = fields.newestRows;
+    this.wal = fields.wal;
     this.isLive = fields.isLive;
     this.isPartial = fields.isPartial;
     this.inputFlags = fields.inputFlags;
     this.ownFlags = fields.ownFlags;
     this.revision = fields.revision;
+    this.pointRevision = fields.pointRevision;
     this.newestRevision = fields.newestRevision;
     this.compactRevision = fields.compactRevision;
     this.base = fields.base;
     this.includedKeys = fields.includedKeys;
     this.appliedFromLog = fields.appliedFromLog;
     this.report = fields.report;
+    this.shown = fields.shown;
     this.firstDamage = fields.firstDamage;
     this.settle = fields.settle;
     this.checkDigest = fields.checkDigest;
@@ -168,7 +171,11 @@ export class State {
   }
 
   /** Yields a value in parts of `size` bytes to bound memory use. Each part is valid until the next is read. */
-  *valueParts(entry: StoredAt, size: number): Generator<Uint8Array, void> {
+  valueParts(entry: StoredAt, size: number): Generator<Uint8Array, void> {
+    return this.shown.watch(entry, this.#readParts(entry, size));
+  }
+
+  *#readParts(entry: StoredAt, size: number): Generator<Uint8Array, void> {
     const { valueAt, valueSize, modRevision, sub } = entry;
     if (valueAt < 0) {
       const row = this.rows.get('key', encodeRevision(modRevision, sub));
@@ -192,12 +199,24 @@ export async function readState<T>(
   context: Context,
   read: (state: State) => Promise<T>,
 ): Promise<T> {
+  return await readSource(path, options, context, async (source) => await read(await source.open()));
+}
+
+/** Like `readState`, for a reader of several states of one input. */
+export async function readSource<T>(
+  path: string,
+  options: StateOptions,
+  context: Context,
+  read: (source: OpenedSource) => Promise<T>,
+): Promise<T> {
   using input = await openInput(path, options, context);
   const isFolder = options.backups === undefined && input.name !== inputDisplayName(path);
   const backups = isFolder ? path : options.backups;
-  const reading = readOpenedState(input, { ...options, backups, isFolder }, read);
+  const reading = readOpenedSource(input, { ...options, backups, isFolder }, read);
   return await (backups === undefined ? input : context.names).withDisplayPaths(reading);
 }
+
+type OpenedOptions = StateOptions & { isWalIgnored?: boolean; isFolder?: boolean };
 
 /**
  * Like `readState`, but for an input that is already open. If `isWalIgnored` is set, only the database of a member is
@@ -205,80 +224,77 @@ export async function readState<T>(
  */
 export async function readOpenedState<T>(
   input: OpenedInput,
-  { isWalIgnored, isFolder, ...options }: StateOptions & { isWalIgnored?: boolean; isFolder?: boolean },
+  options: OpenedOptions,
   read: (state: State) => Promise<T>,
 ): Promise<T> {
+  return await readOpenedSource(input, options, async (source) => await read(await source.open()));
+}
+
+/** An open input, and the states that its backups lead to. */
+export interface OpenedSource {
+  input: OpenedInput;
+  pastRequest: Omit<PastRequest, 'until'>;
+  /** Opens the state at the point of the options. */
+  open(): Promise<State>;
+  /** The result stays open until the read ends. */
+  findPast(request: Pick<PastRequest, 'until' | 'isWhole'>): Promise<Past>;
+  /** Opens a rebuilt history at a revision, by default at its newest. */
+  openPast(past: Past, revision: number | undefined): Promise<State>;
+}
+
+async function readOpenedSource<T>(
+  input: OpenedInput,
+  options: OpenedOptions,
+  read: (source: OpenedSource) => Promise<T>,
+): Promise<T> {
   const { damage, context } = input;
-  const { backups, history } = options;
+  const { backups, isWalIgnored } = options;
   const report = (backups === undefined ? input : context.names).withDisplayPaths(options.report);
   const files = isWalIgnored ? recognise(input.files.database) : input.files;
   const path = isWalIgnored ? input.withDisplayPaths(files.database) : input.name;
   const isLive = input.isLocked();
   const copy = isLive && !hasDigest(files) ? await openConsistentCopy(files.database, context) : undefined;
   // A concurrent writer can cause false findings, so they are held back until the input is known to be unchanged.
-  const findings = new Damage(copy || files.kind === 'backup' ? report : undefined);
+  const findings = new HeldFindings(copy || files.kind === 'backup' ? report : undefined);
   const member =
     files.walDir !== undefined && !isLive ? await tryMember(input, options, findings) : undefined;
   using opened = member ?? withoutWal(copy ?? openDatabase(files.database));
   // The planner has checked the SHA-256 of a member's database.
   using digest = options.isVerified || member ? undefined : new DigestCheck(opened.database);
   using pasts = disposableList<Past>();
-  // Without a copy, the database of a running member is not read if a backup and its WAL can replace it.
-  const isBypassed = isLive && !copy && backups !== undefined && files.walDir !== undefined;
+  const states: State[] = [];
   const assertSourcesUnchanged = (): void => {
-    for (const source of isBypassed ? pasts : [opened, ...pasts]) source.assertUnchanged();
+    for (const source of [opened, ...pasts]) source.assertUnchanged();
   };
   const checkDigest = async (): Promise<void> => {
     await digest?.report((finding) => {
       assertSourcesUnchanged();
       findings.add(finding);
     }, context.signal);
+    for (const { shown } of states) await shown.reportAll();
   };
   const settle = (): void => {
     assertSourcesUnchanged();
     findings.release(report);
   };
   try {
+    const databaseName = input.withDisplayPaths(files.database);
+    const own = readNewest(member ?? opened.database, path, findings.add);
     const opening = {
       path,
-      input: files,
-      databaseName: input.withDisplayPaths(files.database),
+      files,
+      databaseName,
       isLive,
       settle,
       checkDigest,
-      isFolder,
-      includedFiles: input.includedFiles,
+      findings,
+      member,
+      own,
+      pasts,
+      states,
     };
-    const own = isBypassed ? undefined : readNewest(member ?? opened.database, path, findings);
-    const open = (newest: Newest, past?: Past): Promise<State> =>
-      openState({ ...opening, newest, past }, options, findings, context);
-    const isSearched = (error: unknown): boolean =>
-      backups !== undefined &&
-      error instanceof ToolError &&
-      PAST_CODES.includes(error.code) &&
-      own!.compactRevision > 0;
-    let state: State | undefined;
-    if (own && !history)
-      state = await open(own).catch((error: unknown) =>
-        isSearched(error) ? undefined : Promise.reject(error),
-      );
-    if (!state) {
-      const { findPast } = await import('./past.ts');
-      const { requestedPoint } = await import('../recovery/evidence/until.ts');
-      const until = history ? history.since : requestedPoint(options);
-      const isMember = files.walDir !== undefined;
-      const request = {
-        backups: backups!,
-        until,
-        isFolder,
-        isWhole: history !== undefined,
-        own: own && { ...own, isMember },
-      };
-      const past = pasts[pasts.push(await findPast(input, request)) - 1]!;
-      state = await open(readNewest(past, path, findings), past);
-    }
+    const result = await read(createSource(input, opening, options));
     damage.forEach(findings.add);
-    const result = await read(state);
     await checkDigest();
     settle();
     return result;
@@ -286,10 +302,63 @@ export async function readOpenedState<T>(
     if (!(error instanceof ToolError) || error.code === 'interrupted') throw error;
     assertSourcesUnchanged();
     damage.forEach(findings.add);
+    // Without a state, a loss can be the reason why the point was not found.
+    if (states.length === 0) member?.judgement.listFindings({ revision: Infinity }).forEach(findings.add);
     await checkDigest();
     findings.release(report);
     throw findings.first ? inDamaged(error, path) : error;
   }
+}
+
+interface Opening extends Pick<State, 'path' | 'databaseName' | 'isLive' | 'settle' | 'checkDigest'> {
+  files: InputPaths;
+  findings: HeldFindings;
+  member: JudgedMember | undefined;
+  own: Newest;
+  /** Receives the histories that were found, and the states that were opened. */
+  pasts: Past[];
+  states: State[];
+}
+
+function createSource(input: OpenedInput, opening: Opening, options: OpenedOptions): OpenedSource {
+  const { path, findings, member, pasts, states } = opening;
+  const { backups, history, isFolder, until } = options;
+  const own = { ...opening.own, takenAtMs: readTakenAtMs(input) };
+  const pastRequest = {
+    backups: backups!,
+    isFolder,
+    own,
+    facts: member?.isNarrowed ? undefined : member?.facts,
+  };
+  const open = async (past: Past | undefined, point: Partial<StateOptions> = {}): Promise<State> => {
+    const newest = past ? { ...readNewest(past, path, findings.add), takenAtMs: past.takenAtMs } : own;
+    const state = await openState(input, { ...opening, newest, past }, { ...options, ...point });
+    input.damage.forEach(findings.add);
+    states.push(state);
+    return state;
+  };
+  const findPast: OpenedSource['findPast'] = async (request) => {
+    const past = await (await import('./past.ts')).findPast(input, { ...pastRequest, ...request });
+    pasts.push(past);
+    return past;
+  };
+  // A time can also lie before a wipe, which leaves no compaction.
+  const mayBeEarlier = own.compactRevision > 0 || (until !== undefined && 'timeMs' in until);
+  const isSearched = (error: unknown): boolean =>
+    backups !== undefined && mayBeEarlier && error instanceof ToolError && PAST_CODES.includes(error.code);
+  return {
+    input,
+    pastRequest,
+    findPast,
+    openPast: (past, revision) => open(past, { until: undefined, revision }),
+    async open() {
+      if (history) return await open(await findPast({ until: history.since, isWhole: true }));
+      return await open(undefined).catch(async (error: unknown) => {
+        if (!isSearched(error)) throw error;
+        return await open(await findPast({ until: until ?? { revision: options.revision! } }));
+      });
+    },
+  };
 }
 
 /** The errors for a point that a compaction may have removed. */
@@ -306,15 +375,15 @@ function hasDigest({ kind, database: path }: InputPaths): boolean {
 async function tryMember(
   input: OpenedInput,
   { shown, until, backups }: StateOptions,
-  damage: Damage,
-): Promise<MemberPlan | undefined> {
+  damage: HeldFindings,
+): Promise<JudgedMember | undefined> {
   // A single file needs no planner, so it is loaded only here.
-  const { planMember } = await import('./member-state.ts');
+  const { judgeMember } = await import('./member-state.ts');
   const { signal, progress } = input.context;
   try {
     // The search for a point reads other keys too.
-    return await planMember(
-      [input],
+    return await judgeMember(
+      input,
       { shown: until || backups !== undefined ? undefined : shown },
       new Pacer({ signal, progress: progress?.(`reading ${input.name}`, { isPreparation: true }) }),
     );
@@ -327,7 +396,7 @@ async function tryMember(
   }
 }
 
-function withoutWal(database: Database): Pick<MemberPlan, 'database' | 'assertUnchanged'> & Disposable {
+function withoutWal(database: Database): Pick<JudgedMember, 'database' | 'assertUnchanged'> & Disposable {
   return {
     database,
     assertUnchanged: () => assertUnchanged(database),
@@ -350,68 +419,6 @@ function inDamaged(error: ToolError, path: string): unknown {
   return withVerify(new CorruptError(error.code, message, error), path, error);
 }
 
-/** Maximum number of findings held back. */
-const HELD_MAX = 1000;
-
-/** Deduplicates findings and optionally holds them back. */
-class Damage {
-  readonly #seen = new Set<string>();
-  readonly #report: FindingSink | undefined;
-  readonly #held: Finding[] = [];
-  /** The first finding that is more severe than a note. */
-  first: Finding | undefined;
-
-  /** If `report` is undefined, findings are buffered until {@link release} is called. */
-  constructor(report: FindingSink | undefined) {
-    this.#report = report;
-  }
-
-  readonly add: FindingSink = (finding) => {
-    const { code, where, message } = finding;
-    const name = `${code} ${where.offset ?? message}`;
-    if (this.#seen.has(name)) return;
-    this.#seen.add(name);
-    if (finding.severity !== 'note') this.first ??= finding;
-    if (this.#report) this.#report(finding);
-    else if (this.#held.length < HELD_MAX) this.#held.push(finding);
-  };
-
-  release(report: FindingSink): void {
-    for (const finding of this.#held.splice(0)) report(finding);
-  }
-}
-
-/** The newest rows of an input, or of its rebuilt history. */
-interface Newest extends Span {
-  database: Database<Source>;
-  appliedCount: number;
-}
-
-function readNewest(source: MemberRows | Database<Source>, path: string, damage: Damage): Newest {
-  const [member, database] = 'plan' in source ? [source, source.database] : [undefined, source];
-  const rows = member ? readMemberRows(member, path, damage) : readFileRows(database, damage);
-  const compactRevision = Math.max(
-    ...[SCHEDULED_KEY, FINISHED_KEY].map((key) => readMark(rows, key, damage)),
-  );
-  const revision = Math.max(
-    member?.plan.revision ??
-      lastRecordRevision(new BoltFile(database.source, { report: damage.add, isReread: true })),
-    compactRevision,
-    EMPTY_STORE_REVISION,
-  );
-  const { from = 0, to = 0 } = member?.plan.replay ?? {};
-  return { rows, revision, compactRevision, wal: member?.wal, database, appliedCount: to - from };
-}
-
-type Opening = Pick<State, 'path' | 'input' | 'databaseName' | 'isLive' | 'settle' | 'checkDigest'> & {
-  newest: Newest;
-  /** Set if `newest` comes from a backup. */
-  past: Past | undefined;
-  /** Whether the input was chosen from a folder of backups. */
-  isFolder: boolean | undefined;
-  includedFiles: IncludedFiles;
-};
-
 async function withDecryption(
   rows: BackendView,
   {
@@ -420,7 +427,7 @@ async function withDecryption(
     included,
     path,
   }: Pick<StateOptions, 'encryptionConfig' | 'includedKeys'> & { included: IncludedFiles[]; path: string },
-  { add }: Damage,
+  { add }: HeldFindings,
 ): Promise<BackendView> {
   if (encryptionConfig === undefined && !includedKeys) return rows;
   const { findIncludedKeys, readKeyring } = await import('../check/keyring-file.ts');
@@ -432,47 +439,26 @@ async function withDecryption(
 }
 
 async function openState(
-  { input, isLive, settle, checkDigest, newest, past, isFolder, includedFiles, ...names }: Opening,
-  { revision: asked = 0, revisionFlag = '--rev', until, backups, walDir, ...decryption }: StateOptions,
-  damage: Damage,
-  context: Context,
+  { includedFiles, context }: OpenedInput,
+  opening: Opening & { newest: Newest & { takenAtMs: number }; past: Past | undefined },
+  options: OpenedOptions,
 ): Promise<State> {
+  const { newest, past, findings, member } = opening;
+  const { revision: asked = 0, revisionFlag = '--rev', until, backups, walDir, isFolder } = options;
   const { rows: stored, revision: current, compactRevision, database, wal } = newest;
   const basePath = past?.base?.path;
-  const path = (isFolder ? basePath : undefined) ?? names.path;
+  const path = (isFolder ? basePath : undefined) ?? opening.path;
+  const databaseName = basePath ?? opening.databaseName;
   const included = [includedFiles, past?.includedFiles ?? new Map()];
-  const rows = await withDecryption(stored, { ...decryption, included, path }, damage);
-  const origin =
-    stored.get('meta', Buffer.from(ORIGIN_KEY)) &&
-    originOf(
-      schemaOfView(stored, path, () => {}),
-      current,
-    );
-  const isPartial = origin?.isLossy === true;
-  if (isPartial) context.notice?.(`${path} comes from a partial recovery, so keys may be missing or old`);
-  if (origin?.isNewer) context.notice?.(`${path} is in doubt: ${origin.doubt}`);
+  const rows = await withDecryption(stored, { ...options, included, path }, findings);
   const flag = (name: string, value: string | undefined): ShellText =>
     value === undefined ? sh`` : sh` ${option(name, value)}`;
   const ownFlags = sh`${context.inputFlags ?? ''}${flag('wal-dir', walDir)}`;
   // With the backup that was chosen, a command for the same state needs no search.
   const inputFlags = sh`${ownFlags}${flag('backups', isFolder ? undefined : (basePath ?? backups))}`;
-  const pacer = new Pacer({ signal: context.signal });
+  const request = { found: past?.point, path, inputFlags, backups };
   const point =
-    until &&
-    (past?.point ??
-      (await (
-        await import('../recovery/evidence/until.ts')
-      ).resolveInMember(
-        until,
-        { rows: stored, revision: current, compactRevision, pacer },
-        { wal, path, inputFlags },
-      )));
-  if (isFolder && !past && point?.isOpenEnded) {
-    const { afterNewestError } = await import('./past-search.ts');
-    throw await afterNewestError({ backups: backups!, until: until! }, newest, pacer);
-  }
-  if (past) context.notice?.(`reading the earlier history from ${past.origin}`, 'routine');
-  if (point && !('revision' in until)) context.notice?.(`reading at ${point.message}`, 'routine');
+    until && (await (await import('./point.ts')).resolvePoint(newest, { ...request, until }, context));
   const revision = point?.revision ?? asked;
   assertHeldRevision(revision, {
     current,
@@ -481,58 +467,69 @@ async function openState(
     input: path,
     inputFlags,
   });
+  if (past) context.notice?.(`reading the earlier history from ${past.origin}`, 'routine');
+  if (point && !('revision' in until)) context.notice?.(`reading at ${point.message}`, 'routine');
+  if (point?.doubt) findings.add(point.doubt);
+  const isPartial = reportOrigin(
+    newest,
+    { path, report: options.acceptsPartial ? undefined : findings.add },
+    context,
+  );
   const isPast = revision !== 0 && revision < current;
+  const isOpenEnded = revision === 0 || (point?.bracket !== undefined && !point.bracket.after);
+  const pointRevision = isOpenEnded ? undefined : revision;
+  const judgements: Judgement[] = [past?.judgement ?? [], member?.judgement ?? []].flat();
+  const shown = new ShownDamage({
+    rows: stored,
+    wal,
+    file: databaseName,
+    judgements,
+    shown: { part: options.shown, revision: pointRevision },
+    report: findings.add,
+  });
   return new State({
     path,
-    input,
-    databaseName: basePath ?? names.databaseName,
+    input: opening.files,
+    databaseName,
     database,
     rows: isPast ? new AtRevision(rows, revision) : rows,
     newestRows: rows,
-    isLive,
+    wal,
+    isLive: opening.isLive,
     isPartial,
     inputFlags,
     ownFlags,
     revision: isPast ? revision : current,
+    pointRevision,
     newestRevision: current,
     compactRevision,
     base: past?.base,
-    includedKeys: decryption.includedKeys,
+    includedKeys: options.includedKeys,
     appliedFromLog: newest.appliedCount,
-    report: damage.add,
-    firstDamage: () => damage.first,
-    settle,
-    checkDigest,
+    report: findings.add,
+    shown,
+    firstDamage() {
+      shown.reportDoubts();
+      return findings.first;
+    },
+    settle: opening.settle,
+    checkDigest: opening.checkDigest,
   });
 }
 
-function readMark(rows: BackendView, key: string, damage: Damage): number {
-  const value = rows.get('meta', Buffer.from(key));
-  try {
-    return value ? decodeMark(value, key) : -1;
-  } catch (error) {
-    if (!(error instanceof CorruptError)) throw error;
-    damage.add(findingOf(error));
-    return -1;
-  }
-}
-
-function readFileRows(database: Database<Source>, { add }: Damage): BackendView {
-  checkTruncation(database, add);
-  assertHasRoot(database.source, add);
-  // With an invalid meta page, the other one may name an older state.
-  checkMetas(database.source, database.bolt.metas, add);
-  checkLostBuckets(new BoltFile(database.source, { report: () => {} }), add);
-  return new LenientView(database.source, add);
-}
-
-function readMemberRows(
-  { rows, damage, warnings, notes }: MemberRows,
-  file: string,
-  { add }: Damage,
-): BackendView {
-  damage.forEach(add);
-  for (const message of [...warnings, ...notes])
-    add({ code: 'log.replay', severity: 'note', where: { file }, message });
-  return rows;
+/** Returns whether a partial recovery has written the rows. Without `report`, that is only a notice. */
+function reportOrigin(
+  { rows, revision }: Newest,
+  { path, report }: { path: string; report: FindingSink | undefined },
+  { notice }: Context,
+): boolean {
+  if (!rows.get('meta', Buffer.from(ORIGIN_KEY))) return false;
+  const schema = schemaOfView(rows, path, () => {});
+  const origin = originOf(schema, revision);
+  if (origin?.isNewer) notice?.(`${path} is in doubt: ${origin.doubt}`);
+  if (!origin?.isLossy) return false;
+  const message = `${path} comes from a partial recovery, so keys may be missing or old`;
+  if (report) report({ code: 'recover.loss', severity: 'lossy', where: { file: path }, message });
+  else notice?.(message);
+  return true;
 }

@@ -10,7 +10,8 @@ import { findingOf, type FindingSink, ToolError } from '../errors.ts';
 import { checkDigest } from '../format/backup/trailer.ts';
 import type { Database } from './database.ts';
 
-type HashedFile = Pick<Database<Source>, 'path' | 'source' | 'contentSize' | 'trailer'>;
+type HashedFile = Pick<Database<Source>, 'path' | 'source' | 'contentSize' | 'trailer'> &
+  Partial<Pick<Database<Source>, 'endDamage'>>;
 
 /** A check that runs until it is disposed of. Each method waits for the hash, and throws `interrupted` on an abort. */
 export class DigestCheck implements Disposable {
@@ -42,8 +43,10 @@ export class DigestCheck implements Disposable {
     }
   }
 
-  /** Reports a mismatch or an unreadable part, for a caller that shows its answer anyway. */
+  /** Reports a mismatch, an unreadable part or a cut SHA-256, for a caller that shows its answer anyway. */
   async report(sink: FindingSink, signal?: AbortSignal): Promise<void> {
+    const { trailer, endDamage } = this.#file;
+    if (!trailer && endDamage) sink(endDamage);
     try {
       await this.assertGood(signal);
     } catch (error) {

@@ -1,6 +1,7 @@
 /** Opens the state that the options of a reading function select. */
 import type { Context } from '../context.ts';
 import { throwDamage } from '../errors.ts';
+import { type HistoryPart, readHistory } from '../state/history.ts';
 import { readState, type State, type StateOptions } from '../state/state.ts';
 import type { DamageOptions, RunOptions } from './options.ts';
 import { assertPointFor, readUntil } from './until.ts';
@@ -38,6 +39,26 @@ export async function readInput<T>(
 ): Promise<T> {
   assertPointFor(options);
   return await readState(path, { ...toStateOptions(options, context), shown }, context, read);
+}
+
+/** Like {@link readInput}, for the parts of the history. `backups` needs no point here. */
+export async function readInputHistory(
+  path: string,
+  {
+    shown,
+    fromRev,
+    ...options
+  }: InputOptions & Pick<StateOptions, 'shown'> & { fromRev?: number | undefined },
+  context: Context,
+  read: (part: HistoryPart) => Promise<boolean>,
+): Promise<void> {
+  if (options.backups === '') assertPointFor(options);
+  await readHistory(
+    path,
+    { ...toStateOptions(options, context), shown, firstRevision: fromRev },
+    context,
+    read,
+  );
 }
 
 export function toStateOptions(options: InputOptions, { notice }: Context): StateOptions {

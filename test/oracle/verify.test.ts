@@ -142,7 +142,7 @@ async function judge(sample: Sample, folder: string): Promise<string[]> {
     if (Number(report.facts['logCommit']) < Number(report.facts['consistentIndex']))
       counts.commitsBelowIndex++;
     using input = await openInput(path, { walDir }, plainContext());
-    using member = await planMember([input], {}, new Pacer());
+    using member = await planMember(input, {}, new Pacer());
     problems.push(...member.damage.map(({ message }) => `${name}: ${message}`));
     if (member.plan.base.kind !== 'database') problems.push(`${name}: the base is ${member.plan.base.kind}`);
   }

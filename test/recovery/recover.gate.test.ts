@@ -137,7 +137,7 @@ test('does not use the older meta page if the last commit contradicts a record t
   const dataDir = await member.directory({ database, firstIndex: 150 });
   assert.equal((await plan(dataDir)).verdict, 'PARTIAL');
   using input = await openInput(dataDir, {}, plainContext());
-  using planned = await planMember([input], {}, new Pacer());
+  using planned = await planMember(input, {}, new Pacer());
   assert.equal(planned.damage[0]?.code, 'mvcc.tombstone');
 });
 

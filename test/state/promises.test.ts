@@ -7,8 +7,6 @@ import type { BackupName } from '../../src/backups/name.ts';
 import { plainContext } from '../../src/context.ts';
 import { listPastBackups } from '../../src/state/past-search.ts';
 import { readState } from '../../src/state/state.ts';
-import { findPast } from '../../src/state/past.ts';
-import { openInput } from '../../src/input/input.ts';
 import { put, remove } from '../store/apply/state-machine.ts';
 import { MEMBER, sealed } from '../store/database-builder.ts';
 import { backupName } from '../support/backup-names.ts';
@@ -70,8 +68,8 @@ async function setUp(t: TestContext, walRevision = 4) {
   folder.write('last.db', sealed(await member.commit()));
   const names = new Map([...backups.keys()].map((revision) => [revision, nameAt(revision)]));
   for (const [revision, name] of names) folder.write(name, gzipSync(backups.get(revision)!));
-  const assertState = async (input: string, revision: number): Promise<string> => {
-    const { stdout, stderr } = await folder.run(`kv get ${input} a z --rev ${revision}`);
+  const assertState = async (input: string, revision: number, exitCode = 0): Promise<string> => {
+    const { stdout, stderr } = await folder.run(`kv get ${input} a z --rev ${revision}`, exitCode);
     assert.equal(stdout, states.get(revision), `${input} at ${revision}`);
     return stderr;
   };
@@ -101,8 +99,13 @@ test('reads from a folder only the revisions that a backup holds', async (t) => 
 });
 
 test('does not continue a backup with a WAL that begins after it', async (t) => {
-  const { assertState, assertUnread } = await setUp(t, 19);
-  for (const revision of [6, 12, 16, 28]) await assertState('m --backups b', revision);
+  const { folder, names, assertState, assertUnread } = await setUp(t, 19);
+  await assertState('m --backups b', 28);
+  for (const revision of [6, 16]) {
+    const stderr = await assertState('m --backups b', revision, 3);
+    assert.ok(stderr.includes(`nothing proves that ${names.get(revision)}`), stderr);
+  }
+  await folder.run('recover m --until 12 --backups b', 3);
   for (const revision of [7, 17, 20]) await assertUnread('m --backups b', revision);
 });
 
@@ -137,6 +140,67 @@ test('passes over the backups of another history, although their ids are equal',
   await assertUnread('last.db --backups b/twin.db', 14);
 });
 
+test('refuses a backup of an abandoned history, although it has a record of the member', async (t) => {
+  const { folder } = await setUp(t, 19);
+  const abandoned = await SimulatedMember.start(t);
+  abandoned.apply(put('fixed', 'value-2.'), put('lasting', 'value-3.'), put('k1', 'abandoned'));
+  folder.write('unproven.db', sealed(await abandoned.commit()));
+  assert.match(
+    (await folder.run('kv get m k1 --rev 4 --backups unproven.db', 3)).stderr,
+    /unproven\.db is of/,
+  );
+  // This WAL holds the entries that the backup claims.
+  const whole = await setUp(t, 3);
+  whole.folder.write('abandoned.db', folder.read('unproven.db'));
+  const { stdout, stderr } = await whole.folder.run('kv get m k1 --rev 4 --backups abandoned.db', 4);
+  assert.deepEqual([stdout, /of another history/.test(stderr)], ['', true]);
+});
+
+async function listRevisions(folder: Folder, line: string, exitCode = 0) {
+  const { stdout, stderr } = await folder.run(`${line} -w jsonl`, exitCode);
+  const items = stdout.split('\n').flatMap((text) => (text ? JSON.parse(text) : []));
+  const gaps = Array.from(stderr.replaceAll(/\s+/g, ' ').matchAll(/has a gap: \D*(\d+)\D*?(\d+)/g));
+  return {
+    revisions: items.map((item) => item.revision ?? item.kv.mod_revision),
+    gaps: gaps.map(([, first, last]) => `${first}-${last}`),
+    items,
+  };
+}
+
+const range = (first: number, last: number): number[] =>
+  Array.from({ length: last - first + 1 }, (_, index) => first + index);
+
+test('the history reaches back as far as the backups and the WAL allow, with any point or none', async (t) => {
+  const { folder } = await setUp(t);
+  for (const [flags, expected] of [
+    ['', range(2, LAST_REVISION)],
+    [' --rev 32', range(2, 32)],
+    [' --rev 18', range(2, 18)],
+    [' --from-rev 12 --to-rev 22', range(12, 22)],
+  ] as const) {
+    const { revisions, gaps } = await listRevisions(folder, `kv history m  --prefix --backups b${flags}`);
+    assert.deepEqual([revisions, gaps], [expected, []], flags);
+  }
+  assert.deepEqual(
+    (await listRevisions(folder, 'kv events m --backups b')).revisions,
+    range(2, LAST_REVISION),
+  );
+});
+
+test('the history names its gaps, and is in doubt if the WAL does not lead to a backup', async (t) => {
+  const { folder } = await setUp(t, 19);
+  const events = await listRevisions(folder, 'kv events m --backups b', 3);
+  assert.deepEqual(events.revisions, [...range(2, 6), ...range(11, 16), ...range(21, LAST_REVISION)]);
+  assert.deepEqual(events.gaps, ['7-10', '17-20']);
+  await listRevisions(folder, 'kv events m --backups b --from-rev 21');
+  const { items, gaps } = await listRevisions(folder, 'kv history last.db k1 --backups b');
+  assert.deepEqual(gaps, ['7-10', '17-20', '27-30']);
+  assert.deepEqual(
+    items.flatMap(({ revision, compactedVersionCount }) => (compactedVersionCount ? revision : [])),
+    [10, 31],
+  );
+});
+
 test('opens no backup that is named as damaged, or as of another cluster', async (t) => {
   const { folder, assertState } = await setUp(t);
   for (const over of [{ mark: 'damaged' }, { clusterId: 5n }] as const)
@@ -150,7 +214,8 @@ test('finds the backup by its content if the names have no revision', async (t) 
     folder.write(`plain/${revision}.db`, backup);
     utimesSync(folder.path(`plain/${revision}.db`), revision, revision);
   }
-  for (const revision of [5, 13, 29]) await assertState('m --backups plain', revision);
+  for (const revision of [5, 13]) await assertState('m --backups plain', revision, 3);
+  await assertState('m --backups plain', 29);
 });
 
 test('reads the state before a deletion that is compacted', async (t) => {
@@ -230,14 +295,12 @@ test('tries the backups up to a point from the newest, and the later ones from t
 
 test('begins a history at the oldest backup that the WAL continues', async (t) => {
   const { folder } = await setUp(t, 14);
-  using input = await openInput(folder.path('m'), {}, plainContext());
-  const request = {
-    backups: folder.path('b'),
-    until: { revision: 2 },
-    isFolder: false,
-    isWhole: true,
-    own: undefined,
-  };
-  using past = await findPast(input, request);
-  assert.deepEqual([past.base?.revision, past.plan.revision], [16, LAST_REVISION]);
+  const options = { backups: folder.path('b'), history: { since: { revision: 2 } }, report() {} };
+  const { base, revision } = await readState(
+    folder.path('m'),
+    options,
+    plainContext(),
+    async (state) => state,
+  );
+  assert.deepEqual([base?.revision, revision], [16, LAST_REVISION]);
 });

@@ -71,7 +71,7 @@ class KeyHasher {
 /** Hashes the keys of a database file. Throws `CorruptError`. */
 export function hashStoredKeys(path: string, context: Context): Promise<StoredKeys> {
   const pacer = new Pacer({ signal: context.signal, progress: context.progress?.('hashing the keys') });
-  return readState(path, { report: throwDamage }, context, async (state) => {
+  return readState(path, { report: throwDamage, acceptsPartial: true }, context, async (state) => {
     using keys = await KeyDirectory.read(state.rows, { disk: context.disk, pacer });
     const hasher = new KeyHasher();
     const bounds: Uint8Array[] = [];

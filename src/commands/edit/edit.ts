@@ -259,7 +259,7 @@ async function openBackup({ files, level }: OpenedInput, pacer: Pacer): Promise<
 }
 
 async function openMember(input: OpenedInput, { acceptLoss }: FileOptions, pacer: Pacer): Promise<Original> {
-  const member = await planMember([input], { keepTail: true }, pacer);
+  const member = await planMember(input, { keepTail: true }, pacer);
   try {
     assertEditable(member, input);
     const { plan, facts, wal, database } = member;

@@ -106,10 +106,6 @@ async function writeManifests(job: Extraction, context: Context): Promise<K8sExt
   const { output, missingFrom, applyReady: isApplyReady = false } = options;
   selection.resolve(objects, await readCatalog(objects));
   await objects.checkFile();
-  if (state.isPartial) {
-    const message = 'objects that the recovery has lost have no manifest';
-    state.report({ code: 'recover.loss', severity: 'lossy', where: { file: state.path }, message });
-  }
   const newer =
     missingFrom === undefined
       ? undefined

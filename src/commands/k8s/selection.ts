@@ -1,7 +1,8 @@
 /** The one selector of the `k8s` commands: kind, name, namespace and labels. */
+import { fromLatin1 } from '../../base/bytes/order.ts';
 import { argument, option, sh, type ShellText } from '../../base/text/shell.ts';
 import { CorruptError, ToolError, UsageError } from '../../errors.ts';
-import type { RegistryKey } from '../../format/kube/registry.ts';
+import { parseRegistryKey, REGISTRY_PREFIX, type RegistryKey } from '../../format/kube/registry.ts';
 import { qualifiedName } from '../../format/kube/resources.ts';
 import { parseSelector } from '../../format/kube/selector.ts';
 import type { JsonObject } from '../../format/proto/json-ids.ts';
@@ -92,7 +93,17 @@ export class Selection {
   }
 
   /** Looks the kinds up. Call it before {@link matchesKey}. Throws `kube.kind` for an unknown one. */
-  resolve({ state }: Pick<KubeObjects, 'state'>, { resources, unreadable }: Catalog): void {
+  resolve(
+    {
+      state,
+      registryPrefix = REGISTRY_PREFIX,
+    }: Pick<KubeObjects, 'state'> & { registryPrefix: string | undefined },
+    { resources, unreadable }: Catalog,
+  ): void {
+    state.shown.narrow((key) => {
+      const place = parseRegistryKey(fromLatin1(key).toString(), registryPrefix);
+      return place !== undefined && this.matchesKey(place);
+    });
     for (const { word, name } of this.#terms) {
       const found = resolveResources(word, [...resources.values()]);
       for (const key of found.map(qualifiedName)) this.#names.getOrInsert(key, []).push(name);

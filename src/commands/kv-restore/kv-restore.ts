@@ -66,7 +66,7 @@ export async function kvRestore(
   const takesNewest = until !== undefined;
   return await readState(
     path,
-    { walDir, revision, until, backups, takesNewest, report },
+    { walDir, revision, until, backups, takesNewest, report, shown: range, acceptsPartial: true },
     context,
     async (state) => {
       const pacer = new Pacer({ signal });

@@ -12,7 +12,7 @@ import { type RangeOptions, selectRange } from '../../ui/key-range.ts';
 import type { ItemOptions } from '../../ui/options.ts';
 import { shownKeyParts, type ShownKey } from '../../inspect/keys/shown-key.ts';
 import { decodeHead, PreviousRecords } from './previous.ts';
-import { readInput, type KeyReadOptions } from '../../ui/state-options.ts';
+import { type KeyReadOptions, readInputHistory } from '../../ui/state-options.ts';
 
 /** The options of `kvEvents`. */
 export interface KvEventsOptions extends KeyReadOptions, RangeOptions {
@@ -22,6 +22,8 @@ export interface KvEventsOptions extends KeyReadOptions, RangeOptions {
   fromRev?: number | undefined;
   /** Last revision. Defaults to the latest. */
   toRev?: number | undefined;
+  /** A backup, a folder or an `s3://` prefix. The compacted events are taken from it, and from the WAL of the input. */
+  backups?: string | undefined;
 }
 
 /** An event, modelled on mvccpb.Event. */
@@ -43,23 +45,31 @@ export async function kvEvents(
   if (from && to && from > to)
     throw new UsageError('usage', `${flagText('from-rev')} ${from} lies behind ${flagText('to-rev')} ${to}`);
   const range = key === undefined ? {} : scanOf(selectRange(key, options));
-  await readInput(path, { ...options, shown: range }, context, async (state) => {
-    const { rows, revision: current, compactRevision, report } = state;
-    assertHeldRevision(from ?? 0, { current, compactRevision, flag: '--from-rev' });
-    assertHeldRevision(to ?? 0, { current, compactRevision, flag: '--to-rev' });
+  let isFirst = true;
+  await readInputHistory(path, { ...options, shown: range }, context, async ({ state, ...part }) => {
+    const { rows, compactRevision, report } = state;
+    const held = {
+      current: part.isLast ? state.revision : Infinity,
+      compactRevision: isFirst ? compactRevision : -1,
+    };
+    assertHeldRevision(from ?? 0, { ...held, flag: '--from-rev' });
+    assertHeldRevision(to ?? 0, { ...held, flag: '--to-rev' });
+    isFirst = false;
+    const first = Math.max(from ?? 0, part.first, compactRevision);
+    const last = Math.min(to || Infinity, part.last);
     const isWanted = keyFilter(range);
     const previous = new PreviousRecords(state);
     const pacer = new Pacer({ signal: context.signal, progress: context.progress?.('reading') });
-    const end = { to: encodeRevision((to || current) + 1, 0) };
+    let isRead: boolean | Promise<boolean> = true;
     await eachRecord(
       rows,
       { pacer, report },
       (record, row) => {
         if (record.isEmpty || !isWanted(row.value, record.keyStart, record.keyEnd)) return true;
-        const { main, isTombstone, createRevision, valueStart, valueEnd } = record;
-        let isRead: boolean | Promise<boolean> = true;
-        if (main >= Math.max(from ?? 0, compactRevision)) {
-          const value = row.value.subarray(valueStart, valueEnd);
+        const { main, sub, isTombstone, createRevision, valueStart, valueEnd } = record;
+        const value = row.value.subarray(valueStart, valueEnd);
+        if (main >= first) {
+          state.shown.see({ modRevision: main, sub }, value);
           const isHeld = main > compactRevision && createRevision !== main;
           isRead = onItem({
             type: isTombstone ? 'DELETE' : 'PUT',
@@ -75,7 +85,8 @@ export async function kvEvents(
         previous.note(record, row);
         return isRead;
       },
-      end,
+      { to: encodeRevision(last + 1, 0) },
     );
+    return (await isRead) && last < (to || Infinity);
   });
 }

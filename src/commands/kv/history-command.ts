@@ -16,7 +16,6 @@ const FLAGS = {
     text: 'Show the history as of this revision; 0 is the latest',
   },
   until: SHARED_FLAGS.until,
-  backups: SHARED_FLAGS.backups,
   'encryption-config': SHARED_FLAGS['encryption-config'],
   'wal-dir': SHARED_FLAGS['wal-dir'],
 } as const satisfies Flags;
@@ -26,7 +25,7 @@ export const kvHistoryCommand = defineListing({
   summary: 'Show the retained history of a key',
   detail: [
     'Lists every version in revision order, with size and lease: created (+), updated (~), deleted (-).',
-    'Before the last compaction, only the latest version of each live key is retained. The input is not changed.',
+    'Before the last compaction, only the latest version of each live key is retained; --backups adds the others. The input is not changed.',
   ],
   operands: { usage: '<file|dir> <key>', min: 2, max: 2, areKeys: true, upstream: 'own' },
   flags: FLAGS,

@@ -17,7 +17,7 @@ import { shownKeyParts } from '../../inspect/keys/shown-key.ts';
 import { PreviousRecords } from './previous.ts';
 import {
   type DecryptionOptions,
-  readInput,
+  readInputHistory,
   type KeyReadOptions,
   type RevisionOptions,
 } from '../../ui/state-options.ts';
@@ -75,46 +75,67 @@ export async function kvHistory(
   options: KvHistoryOptions & ItemOptions<HistoryEvent>,
   context: Context,
 ): Promise<HistorySummary> {
-  const { fromRev = 0, toRev, onItem } = options;
+  const { fromRev = 0, toRev = Infinity, onItem } = options;
   const shown = scanOf(selectRange(key, options));
   const isWanted = keyFilter(shown);
   const diffValues = options.diff
     ? (await import('../../inspect/value-diff/values.ts')).diffValues
     : undefined;
-  // Value diffs need the previous version, which may be older than `fromRev`.
-  const from = encodeRevision(diffValues ? 0 : fromRev, 0);
-  const to = toRev === undefined ? undefined : encodeRevision(toRev + 1, 0);
-  return await readInput(path, { ...options, shown }, context, async (state) => {
+  const summary = { eventCount: 0, compactRevision: Infinity };
+  const listed = new ListedVersions(options.backups !== undefined);
+  await readInputHistory(path, { ...options, shown }, context, async ({ state, ...part }) => {
+    const [first, last] = [Math.max(fromRev, part.first), Math.min(toRev, part.last)];
     const previous = diffValues && new PreviousRecords(state);
     const compacted = finishedCompaction(state);
     const pacer = new Pacer({ signal: context.signal, progress: context.progress?.('reading') });
-    let eventCount = 0;
+    summary.compactRevision = Math.min(summary.compactRevision, state.compactRevision);
+    let isRead: boolean | Promise<boolean> = true;
     await eachRecord(
       state.rows,
       { pacer, report: state.report },
       (record, row) => {
         if (record.isEmpty || !isWanted(row.value, record.keyStart, record.keyEnd)) return true;
-        let isRead: boolean | Promise<boolean> = true;
-        if (record.main >= fromRev) {
-          eventCount++;
+        if (record.main >= first) {
+          summary.eventCount++;
           const event = describeRecord(record, row, compacted);
-          const last = event.operation === 'update' ? previous?.before(record, row) : undefined;
-          if (diffValues && last) {
-            const value = row.value.subarray(record.valueStart, record.valueEnd);
+          listed.subtractFrom(event);
+          const value = row.value.subarray(record.valueStart, record.valueEnd);
+          state.shown.see({ modRevision: record.main, sub: record.sub }, value);
+          const earlier = event.operation === 'update' ? previous?.before(record, row) : undefined;
+          if (diffValues && earlier)
             event.values = diffValues(
-              { size: last.valueSize, parts: last.value },
+              { size: earlier.valueSize, parts: earlier.value },
               { size: value.length, parts: shownKeyParts(value) },
             );
-          }
           isRead = onItem(event);
         }
         previous?.note(record, row);
         return isRead;
       },
-      { from, to },
+      // Value diffs need the previous version, which may be older than the first revision.
+      { from: encodeRevision(diffValues ? 0 : first, 0), to: encodeRevision(last + 1, 0) },
     );
-    return { eventCount, compactRevision: state.compactRevision };
+    return (await isRead) && last < toRev;
   });
+  return summary;
+}
+
+/** Remembers the last listed version of each key, because a backup can have the versions that a later input has compacted. */
+class ListedVersions {
+  readonly #byKey: Map<string, Pick<HistoryEvent, 'createRevision' | 'version'>> | undefined;
+
+  constructor(hasBackups: boolean) {
+    this.#byKey = hasBackups ? new Map() : undefined;
+  }
+
+  subtractFrom(event: HistoryEvent): void {
+    const { key, createRevision, version } = event;
+    const last = this.#byKey?.get(key);
+    if (event.compactedVersionCount && last?.createRevision === createRevision)
+      event.compactedVersionCount -= last.version!;
+    if (version === null) this.#byKey?.delete(key);
+    else this.#byKey?.set(key, { createRevision, version });
+  }
 }
 
 /**

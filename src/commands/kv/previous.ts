@@ -71,6 +71,7 @@ export class PreviousRecords {
       return { ...decodeHead(found, bytes), valueSize: long.valueSize, value };
     }
     const value = bytes.subarray(found.valueStart, found.valueEnd);
+    this.#state.shown.see({ modRevision: main, sub: keys.words[keys.at + SUB]! }, value);
     return { ...decodeHead(found, bytes), valueSize: value.length, value: shownKeyParts(value) };
   }
 

@@ -90,6 +90,7 @@ export async function startReader(
       try {
         pacer.check();
         const result = read();
+        await state.shown.reportZeroed();
         state.settle();
         await pacer.yieldIfDue();
         if (isLenient || !state.firstDamage()) return result;

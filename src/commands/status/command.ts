@@ -1,13 +1,14 @@
 /** The `snapshot status` command. */
 import { humanizeBytes } from '../../base/text/humanize.ts';
-import { ToolError } from '../../errors.ts';
-import { DIGEST_MISMATCH } from '../../format/backup/trailer.ts';
+import { type ErrorCode, ToolError } from '../../errors.ts';
 import type { SupportedVersion } from '../../store/versions.ts';
 import { defineOperation } from '../../ui/operation.ts';
 import { choosePrinter, chooseFormat } from '../../ui/print/printer.ts';
 import type { ReportEntry } from '../../ui/report-entry.ts';
 import type { Style } from '../../ui/style.ts';
 import type { DatabaseSummary } from './status.ts';
+
+const DIGEST_CODES: readonly ErrorCode[] = ['backup.digest', 'backup.size'];
 
 /** Whether etcdutl counts the records of all buckets as keys, and omits the storage version. */
 const COUNTS_ALL_RECORDS: Record<SupportedVersion, boolean> = { '3.5': true, '3.6': false, '3.7': false };
@@ -32,14 +33,15 @@ export const statusCommand = defineOperation({
     const { compat } = call.style;
     const onSummary = (summary: DatabaseSummary): void => {
       // The error about the SHA-256 takes the place of a JSON document.
-      const isReplaced = summary.digest === 'mismatch' && !compat && chooseFormat(call) === 'json';
+      const isDamaged = summary.digest === 'mismatch' || summary.cut !== undefined;
+      const isReplaced = isDamaged && !compat && chooseFormat(call) === 'json';
       if (!isReplaced && !call.flags.quiet)
         choosePrinter(call)({ entries: [describeSummary(summary, call.style)], isLabeled: true });
     };
     await perform({ onSummary }).catch(async (error: unknown) => {
       // etcdutl does not check the SHA-256.
-      if (!compat || !(error instanceof ToolError) || error.code !== 'backup.digest') throw error;
-      (await call.context()).log.warn({ path: call.operands[0] }, DIGEST_MISMATCH);
+      if (!compat || !(error instanceof ToolError) || !DIGEST_CODES.includes(error.code)) throw error;
+      (await call.context()).log.warn({ path: call.operands[0] }, error.message);
     });
   },
 });

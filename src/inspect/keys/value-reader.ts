@@ -40,7 +40,9 @@ export class ValueReader {
     const end = valueAt + valueSize;
     if (valueAt < this.#start || end > this.#end) this.#load(valueAt, end);
     this.#last = end;
-    return [this.#window.subarray(valueAt - this.#start, end - this.#start)];
+    const value = this.#window.subarray(valueAt - this.#start, end - this.#start);
+    this.#state.shown.see(entry, value);
+    return [value];
   }
 
   #load(start: number, end: number): void {

@@ -121,7 +121,8 @@ export async function measureOpened(
   const { kind, memberDir } = input.files;
   const directory = memberDir && (kind === 'data directory' ? dirname(memberDir) : memberDir);
   const files = directory ? groupMemberFiles(directory, input.walDir) : [];
-  const reading = { report: options.report, isVerified: options.isVerified, isWalIgnored: true };
+  const { report: sink, isVerified } = options;
+  const reading = { report: sink, isVerified, isWalIgnored: true, acceptsPartial: true };
   const report = await readOpenedState(input, reading, (state) =>
     measureState(state, options, input.context, observer),
   );

@@ -31,6 +31,7 @@ import { auditBounds, holeRevisions } from './holes.ts';
 import { type LocatedDamage } from '../evidence/located-damage.ts';
 import { auditRestarts } from './restarts.ts';
 import { auditRestores } from './restores.ts';
+import { auditUnlinkedSource } from './same-history.ts';
 import { auditSecondSource } from './second-source.ts';
 import { type Proof, proveSource, stateBeforeTail } from './source.ts';
 import { auditV2Keys } from './v2-keys.ts';
@@ -80,6 +81,25 @@ export async function auditResult(
   // One damaged file cannot confirm or contradict what was salvaged from it.
   const isAlone = !claim.source && inputs.length === 1 && inputs[0]!.isFile && unreadable.length === 0;
   return isAlone ? await auditAlone(claim, inputs[0]!, facts) : await auditInputs(claim, inputs, context);
+}
+
+/**
+ * Runs only the obligation that the end is stated, which needs no pass over the records. The others hold if the result is a
+ * member's undamaged database that agrees with its undamaged WAL, plus entries whose outcome is certain.
+ */
+export async function auditSoundMember(
+  claim: RecoveryClaim,
+  member: OpenedInput,
+  { facts, disk }: Parameters<typeof auditResult>[2],
+): Promise<Pick<Audit, 'losses' | 'keys'>> {
+  const scans = await Scans.read([member], facts);
+  const audit = createCase(claim, { scans, pacer: facts.pacer, disk });
+  const { index, term = scans.wals[0]?.wal.termAt(index) } = audit.result;
+  const result = { ...audit.result, term };
+  const proven = { result, committed: result, ownWals: new Set(scans.wals), isProven: true };
+  const record = new AuditRecord();
+  await record.take(auditEnd({ ...audit, ...proven, anchors: new Map() }));
+  return record;
 }
 
 async function auditAlone(claim: RecoveryClaim, input: OpenedInput, facts: InputFacts): Promise<Audit> {
@@ -263,6 +283,7 @@ async function auditSource(
   let source = proven;
   await record.take(auditRestarts(audit, source));
   await record.take(auditRestores(audit, source));
+  await record.take(auditUnlinkedSource(audit, source));
   if (source.scan?.isSealed === false) {
     await record.take(auditEarlierSpans(audit, source));
     await record.take(auditLeaseTtls(audit, source));

@@ -12,7 +12,8 @@ import { type PlacedState, placeState } from '../evidence/comparison.ts';
 import type { Loss } from '../evidence/losses.ts';
 import { findAnchors } from '../evidence/rebuild/anchors.ts';
 import { requestIn } from '../evidence/shared-history.ts';
-import { resolveUntil, type Until } from '../evidence/until.ts';
+import { describeRestoreAround } from '../evidence/restored-bracket.ts';
+import { type ResolvedUntil, resolveUntil, type Until } from '../evidence/until.ts';
 import { schemaTraitsOf } from '../../store/schema/state.ts';
 import {
   ACCOUNT_WRITES,
@@ -42,25 +43,28 @@ export async function* auditGoal(
   if (!until || ('index' in until && until.index === result.index)) return;
   const searched = 'revision' in until ? undefined : claim.searched;
   const history = searched ? placeState(searched.rows, 'the history') : result;
-  if ((await findPoint(until, history, audit)) !== result.revision)
+  const point = await findPoint(until, history, audit);
+  if (point?.revision !== result.revision)
     return yield missed(`revision ${result.revision} is not provably the point that --until names`);
+  const wals = [...audit.ownWals].map(({ wal }) => wal);
+  const [restore] = wals.flatMap((wal) => describeRestoreAround(point, history.rows, wal) ?? []);
+  if (restore !== undefined) yield reportLoss('history', restore);
   // A later deletion of the key, or a later write before that time, would move the point.
   const needsEnd = 'deletedKey' in until || ('timeMs' in until && result.revision === history.revision);
   if (needsEnd) yield* auditSearch(until, result.revision, await auditHistory());
 }
 
-/** Returns the revision that `until` names in a history. */
+/** Returns the point that `until` names in a history. */
 async function findPoint(
   until: Until,
   history: PlacedState,
   { ownWals, pacer }: AuditCase,
-): Promise<number | undefined> {
+): Promise<ResolvedUntil | undefined> {
   const wals = [...ownWals].map(({ wal }) => wal);
   const [span] = wals.flatMap((wal) => wal.spans()).sort((a, b) => a.firstIndex - b.firstIndex);
   const entries = (): Iterable<WalEntry> => span?.entries({ after: 0, upTo: history.index }) ?? [];
   try {
-    return (await resolveUntil(until, { ...history, entries, isFromStart: wals.some(isFromStart), pacer }))
-      .revision;
+    return await resolveUntil(until, { ...history, entries, isFromStart: wals.some(isFromStart), pacer });
   } catch (error) {
     if (error instanceof ToolError && error.code === 'recover.until') return undefined;
     throw error;

@@ -71,6 +71,20 @@ export async function* findOwnWals(
   return { ownWals: withSameHistory(continued, scans), absentWrites, uncoveredRevisions };
 }
 
+/** The point of `--until` can lie in a backup that no entry has to follow. Common records do not show when two histories parted. */
+export function* auditUnlinkedSource(
+  { claim, scans: { wals }, ownWals }: AuditCase,
+  { scan }: ProvenSource,
+): Iterable<LossOrLimit> {
+  const [wal] = wals;
+  if (!claim.until || !scan || scan.member || !wal || ownWals.size > 0) return;
+  const member = wal.member?.name ?? wal.name;
+  yield reportLoss(
+    'unproven',
+    `nothing proves that ${scan.name} is of the history of ${member}, whose WAL does not lead to it`,
+  );
+}
+
 type SourceWithLastWrites = ProvenSource & { lastWrites: ReturnType<typeof readLastWrites> };
 
 function relateWal(scan: ScannedWal, source: SourceWithLastWrites, scans: Scans): WalRelation {

@@ -67,6 +67,12 @@ export class InputFacts implements Disposable {
     });
   }
 
+  /** Closes a database that is no longer needed, if it was opened. */
+  release(path: string): void {
+    this.#databases.get(path)?.close();
+    this.#databases.delete(path);
+  }
+
   [Symbol.dispose](): void {
     for (const database of this.#databases.values()) database.close();
   }

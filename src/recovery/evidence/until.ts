@@ -36,6 +36,8 @@ export interface UntilSubject {
   entries: () => Iterable<WalEntry>;
   /** Whether the entries begin with an empty store. */
   isFromStart: boolean;
+  /** The time up to which the state has every write, although it has no later dated one. By default there is no limit. */
+  takenAtMs?: number | undefined;
   pacer: Pacer;
 }
 
@@ -43,11 +45,22 @@ export interface ResolvedUntil {
   revision: number;
   /** Explanation for the operator, including the uncertainty of a time. */
   message: string;
-  /** Set if the time lies after the last dated revision. */
-  isOpenEnded?: boolean;
+  /** Set for a time. Without `after`, it lies after the last dated revision. */
+  bracket?: { timeMs: number; before: DatedRevision; after: DatedRevision | undefined };
 }
 
-/** Returns the revision, which may be compacted or in the future. Throws `recover.until` if it cannot be found. */
+/** No write has a time, so neither a WAL nor an older backup is likely to help. */
+export class UndatedError extends ToolError {
+  constructor(timeMs: number) {
+    const message = `cannot find a revision at ${timeText(timeMs)}: no Kubernetes object holds a time`;
+    super('recover.until', message, { hint: 'pass a revision instead' });
+  }
+}
+
+/**
+ * Returns the revision, which may be compacted or in the future. Throws `recover.until` if it cannot be found, and
+ * `mvcc.future` for a time after a backup was taken.
+ */
 export async function resolveUntil(until: Until, subject: UntilSubject): Promise<ResolvedUntil> {
   if ('revision' in until) return { revision: until.revision, message: `revision ${until.revision}` };
   if ('index' in until) {
@@ -65,7 +78,7 @@ export async function resolveUntil(until: Until, subject: UntilSubject): Promise
  */
 export async function resolveInMember(
   until: Until,
-  state: Pick<UntilSubject, 'rows' | 'revision' | 'compactRevision' | 'pacer'>,
+  state: Pick<UntilSubject, 'rows' | 'revision' | 'compactRevision' | 'takenAtMs' | 'pacer'>,
   { wal, path, inputFlags = sh`` }: { wal: EffectiveWal | undefined; path: string; inputFlags?: ShellText },
 ): Promise<ResolvedUntil> {
   const index = consistentIndexOf(state.rows);
@@ -83,7 +96,8 @@ export async function resolveInMember(
   const point = await resolveUntil(until, { ...state, index, entries, isFromStart }).catch(
     (error: unknown) => {
       const isMissing = error instanceof ToolError && error.code === 'recover.until';
-      if (!isMissing || searched === undefined || state.compactRevision <= 0) throw error;
+      const mayBeCompacted = searched !== undefined && state.compactRevision > 0;
+      if (!isMissing || !mayBeCompacted || error instanceof UndatedError) throw error;
       throw notFound(
         error.message,
         step('if it is compacted, add a WAL or an older backup to', commandFor(searched)),
@@ -181,26 +195,36 @@ async function beforeDelete(
 
 const timeText = (timeMs: number): string => new Date(timeMs).toISOString().replace('.000', '');
 
-async function atTime(timeMs: number, { rows, revision, pacer }: UntilSubject): Promise<ResolvedUntil> {
+async function atTime(timeMs: number, subject: UntilSubject): Promise<ResolvedUntil> {
+  const { rows, revision, takenAtMs = Infinity, pacer } = subject;
   const { before, after } = await bracketTime(rows, timeMs, pacer);
-  if (!before) {
-    const reason = after
-      ? `the oldest time is ${timeText(after.timeMs)}`
-      : 'no Kubernetes object holds a time';
-    throw notFound(`cannot find a revision at ${timeText(timeMs)}: ${reason}`, 'pass a revision instead');
-  }
+  if (!before && !after) throw new UndatedError(timeMs);
+  if (!before)
+    throw notFound(
+      `cannot find a revision at ${timeText(timeMs)}: the oldest time is ${timeText(after!.timeMs)}`,
+      'pass a revision instead',
+    );
+  const endMs = Math.max(before.timeMs, takenAtMs);
+  if (!after && timeMs > endMs)
+    throw new ToolError(
+      'mvcc.future',
+      `cannot read ${timeText(timeMs)}: the backup ends earlier, at revision ${revision} (about ${timeText(endMs)})`,
+      { hint: `ask for revision ${revision}, or pass a later backup or the data directory of a member` },
+    );
+  const bracket = { timeMs, before, after };
   const dated = (point: DatedRevision): string =>
     `revision ${point.revision} is dated ${timeText(point.timeMs)}`;
   if (!after) {
     const rest = `uncertain: revisions after ${before.revision} hold no time, and may be later than ${timeText(timeMs)}`;
     const uncertainty = before.revision < revision ? rest : "uncertain by the skew of the cluster's clocks";
     const message = `revision ${revision}, the newest; ${dated(before)} (${uncertainty})`;
-    return { revision, message, isOpenEnded: true };
+    return { revision, message, bracket };
   }
   const seconds = Math.ceil((after.timeMs - before.timeMs) / 1000);
   const uncertainty = `uncertain by ${seconds} s and the skew of the cluster's clocks`;
   return {
     revision: before.revision,
+    bracket,
     message: `revision ${before.revision}, dated ${timeText(before.timeMs)}; ${dated(after)} (${uncertainty})`,
   };
 }

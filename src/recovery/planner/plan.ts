@@ -14,7 +14,7 @@ import { highestSeenRevision } from '../evidence/shared-history.ts';
 import { resolveUntil, type Until } from '../evidence/until.ts';
 import type { BackendView } from '../../store/backend/backend.ts';
 import { BoltView } from '../../store/backend/bolt-view.ts';
-import { describeUnused, isEdited, type Origin } from '../../store/schema/origin.ts';
+import { isEdited, type Origin } from '../../store/schema/origin.ts';
 import { schemaVersionOf } from '../../store/schema/state.ts';
 import type { Version } from '../../store/versions.ts';
 import { noSegments } from '../../datadir/wal-reading.ts';
@@ -35,6 +35,7 @@ import { byRecency } from './pages/tree.ts';
 import { addedRecords, type Goal, isPastGoal, type Replayed, type ReplayJob, replayTo } from './replay-to.ts';
 import { replayBehindGap } from './salvage/behind-gap.ts';
 import { salvage } from './salvage/salvage.ts';
+import { compactedAway, nothingLeft } from './no-plan.ts';
 import { findForeignWal } from './foreign-wal.ts';
 
 export interface RecoveryOptions {
@@ -53,6 +54,8 @@ export interface PlannerOptions extends RecoveryOptions {
   prefersMembers?: boolean;
   /** Keeps the history before a loss. Only a result that etcd will serve needs a compaction there, for its watchers. */
   keepsGaps?: boolean;
+  /** The time up to which the newest input has every write. */
+  takenAtMs?: number;
 }
 
 export interface RecoveryPlan extends LossReport {
@@ -203,7 +206,7 @@ async function planOrUseRestore(
 async function planFrom(inputs: UsedInputs, options: PlannerOptions, pacer: Pacer): Promise<RecoveryPlan> {
   const planning = await startPlanning(inputs, options, pacer);
   const { until, keepTail, targetVersion } = options;
-  const { goal, message, searched } = await findGoal(until, planning);
+  const { goal, message, searched } = await findGoal(options, planning);
   const reached = until ? await bestAttempt(goal, planning) : await furthestAttempt(planning);
   const attempt = until && 'deletedKey' in until ? await untilNextRevision(reached, planning) : reached;
   const { base, replay, rows, revision, isAtGoal, point } = attempt;
@@ -380,7 +383,7 @@ async function startPlanning(
 }
 
 /** Finds a deletion or a time in the newest state. If that is compacted, searches the histories of older states. */
-async function findGoal(until: Until | undefined, planning: Planning): Promise<FoundGoal> {
+async function findGoal({ until, takenAtMs }: PlannerOptions, planning: Planning): Promise<FoundGoal> {
   if (!until) return { goal: EVERYTHING };
   if ('index' in until) return { goal: { ...EVERYTHING, ...until }, message: `entry ${until.index}` };
   if ('revision' in until)
@@ -410,6 +413,7 @@ async function findGoal(until: Until | undefined, planning: Planning): Promise<F
       index: undefined,
       entries: () => [],
       isFromStart: false,
+      takenAtMs: result ? undefined : takenAtMs,
       pacer,
     };
     try {
@@ -567,30 +571,4 @@ async function fromSalvage(
   const base: RecoveryBase = { ...salvaged, kind: 'salvaged records', path: databases[0]!.name, point };
   const attempt = await replayTo(base, job, salvaged);
   return attempt && { ...attempt, salvaged, warnings: [...salvaged.warnings, ...attempt.warnings] };
-}
-
-function nothingLeft({ databases, wals, derived }: Planning): ToolError {
-  const reasons = [
-    ...derived.map(({ name, origin }) => describeUnused(name, origin!)),
-    ...databases.map(
-      ({ name, damage }) => `${name} holds no record${damage ? `, and ${damage.message}` : ''}`,
-    ),
-    ...wals.map(({ wal }) => wal.whyIncomplete ?? 'the WAL has no complete history'),
-  ];
-  // An edited backup is intact, and is only of another history than the other inputs.
-  const Failure = derived.some(({ origin }) => isEdited(origin)) ? RefusedError : CorruptError;
-  return new Failure(
-    'recover.nothing',
-    `nothing can be recovered: ${reasons.join('; ') || 'there is no WAL'}`,
-    {
-      hint: 'add a backup or the data directory of another member to the inputs',
-    },
-  );
-}
-
-function compactedAway({ revision, index }: Goal): ToolError {
-  const point = revision < Infinity ? `revision ${revision}` : `the state after entry ${index}`;
-  return new ToolError('mvcc.compacted', `${point} is compacted or lost in every input`, {
-    hint: 'add a backup from before that point to the inputs, with a WAL that reaches it',
-  });
 }

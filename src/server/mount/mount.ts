@@ -8,11 +8,13 @@ import type { Source } from '../../base/fs/source.ts';
 import { makeTemporaryDirectory } from '../../base/fs/temporary-directory.ts';
 import { Pacer } from '../../base/work/pacer.ts';
 import { checkSize } from '../../check/database.ts';
-import { throwDamage, UsageError } from '../../errors.ts';
+import { throwDamage, UsageError, type Finding } from '../../errors.ts';
 import { plainContext } from '../../context.ts';
 import { inputDisplayName, type OpenedInput, openInput } from '../../input/input.ts';
 import { readWalOwner } from '../../datadir/identity.ts';
-import { requestedPoint, resolveInMember } from '../../recovery/evidence/until.ts';
+import { readTakenAtMs } from '../../input/taken-at.ts';
+import { resolvePoint } from '../../state/point.ts';
+import { requestedPoint } from '../../recovery/evidence/until.ts';
 import { Applier } from '../../store/apply/applier.ts';
 import type { Backend, BackendView } from '../../store/backend/backend.ts';
 import { BoltView } from '../../store/backend/bolt-view.ts';
@@ -37,8 +39,8 @@ import { lockedByEtcd } from '../../base/fs/lock.ts';
 import { step } from '../../base/text/step.ts';
 import { sh } from '../../base/text/shell.ts';
 import { assertUndamaged } from '../../check/undamaged.ts';
-import { assertExact, type MemberRows, planMember } from '../../state/member-state.ts';
-import { findPast } from '../../state/past.ts';
+import { assertExact, judgeMember, type MemberRows } from '../../state/member-state.ts';
+import { findPast, openStopped } from '../../state/past.ts';
 import { placePoint, type Span } from '../../state/past-search.ts';
 import type { EffectiveWal } from '../../datadir/effective-wal.ts';
 import { MountBackend } from './mount-backend.ts';
@@ -58,6 +60,8 @@ export interface Mountable {
   database: Database<Source>;
   /** Undefined if the input is a single file that holds the point. */
   member: MemberRows | undefined;
+  /** The revision to serve. Undefined for the newest. */
+  revision: number | undefined;
 }
 
 /** Checks the whole input. Throws `CorruptError` if it is damaged, and `lock.held` if etcd is running on it. */
@@ -68,53 +72,63 @@ export async function openMountable(
   const { path, walDir, identities, networkTimeoutMs } = target;
   const until = requestedPoint(target);
   const notice = (line: string): void => log.info({ path }, line);
-  const input = await openInput(
-    path,
-    { walDir, takesNewest: until !== undefined },
-    plainContext({ log, disk, signal, notice, identities, networkTimeoutMs }),
-  );
+  const context = plainContext({ log, disk, signal, notice, identities, networkTimeoutMs });
+  const input = await openInput(path, { walDir, takesNewest: until !== undefined }, context);
   const pacer = new Pacer({ signal });
   const backups = target.backups ?? (input.name === inputDisplayName(path) ? undefined : path);
   const held = new DisposableStack();
   held.use(input);
   try {
-    const isBypassed = backups !== undefined && input.files.walDir !== undefined && input.isLocked();
-    if (!isBypassed) assertStopped(input);
+    // An earlier point does not depend on the last writes, so the member may run.
+    const mayRun = backups !== undefined && input.files.walDir !== undefined;
+    const stopped = mayRun ? await openStopped(input, held) : input;
+    assertStopped(stopped);
     input.assertSound();
-    for (const { message, code } of input.damage) log.warn({ path, code }, message);
+    const warn = ({ message, code }: Finding): void =>
+      log.warn({ path, code }, context.names.withDisplayPaths(message));
+    input.damage.forEach(warn);
     const { ignoreClusterId, emulate: targetVersion } = config;
-    let member: MemberRows | undefined;
-    if (input.files.walDir !== undefined && !isBypassed) {
-      const plan = await planMember([input], { ignoreClusterId, targetVersion }, pacer);
-      held.use(plan);
-      assertExact(plan);
-      member = plan;
-    }
-    const file = member || isBypassed ? undefined : await openUndamaged(input.path, pacer);
-    held.use(file);
-    const own = isBypassed ? undefined : toSpan(member?.rows ?? new BoltView(file!.source), member?.wal);
-    if (backups !== undefined && until && (!own || (await placePoint(until, own, pacer)) === 'later')) {
-      const past = await findPast(input, { backups, until, own, isFolder: backups === path });
-      held.use(past);
-      notice(`reading the history from ${past.origin}`);
-      member = past;
-    }
+    const hasWal = stopped.files.walDir !== undefined;
+    const judged = hasWal
+      ? held.use(await judgeMember(stopped, { ignoreClusterId, targetVersion }, pacer))
+      : undefined;
+    if (judged) assertExact(judged);
+    const file = judged ? undefined : held.use(await openUndamaged(input.path, pacer));
+    const own = toSpan(judged?.rows ?? new BoltView(file!.source), judged?.wal, readTakenAtMs(input));
+    const isEarlier = backups !== undefined && until && (await placePoint(until, own, pacer)) === 'later';
+    const request = { backups: backups!, until, own, isFolder: backups === path, facts: judged?.facts };
+    const past = isEarlier ? held.use(await findPast(stopped, request)) : undefined;
+    if (past) notice(`reading the history from ${past.origin}`);
+    const span = past ? toSpan(past.rows, past.wal, past.takenAtMs) : own;
+    const point =
+      target.until &&
+      (await resolvePoint(
+        span,
+        { until: target.until, found: past?.point, path: input.name, backups },
+        context,
+      ));
+    if (point) notice(`serving ${point.message}`);
+    const revision = point?.revision ?? target.revision;
+    if (point?.doubt) warn(point.doubt);
+    for (const source of [judged ?? [], past ?? []].flat())
+      [...source.damage, ...source.judgement.listFindings({ revision })].forEach(warn);
+    const member = past ?? judged;
     const database = member?.database ?? file!;
-    return { input, database: { ...database, close: () => held.dispose() }, member };
+    return { input, database: { ...database, close: () => held.dispose() }, member, revision };
   } catch (error) {
     held.dispose();
     throw input.withDisplayPaths(error);
   }
 }
 
-function toSpan(rows: BackendView, wal: EffectiveWal | undefined): Span {
+function toSpan(rows: BackendView, wal: EffectiveWal | undefined, takenAtMs: number): Span {
   const { compactRevision, revision } = new MvccStore(new Overlay(rows));
   return {
     rows,
     revision: findNewestRevision(rows, revision),
     compactRevision,
     wal,
-    isMember: wal !== undefined,
+    takenAtMs,
   };
 }
 
@@ -161,25 +175,15 @@ async function mount(
 ): Promise<ServerTarget> {
   const { target, config, stats } = options;
   const { log, signal } = context;
-  const { input, database, member } = mountable;
+  const { input, database, member, revision } = mountable;
   const pacer = new Pacer({ signal });
   const began = performance.now();
-  const { damage = [], warnings = [], notes = [] } = member ?? {};
-  for (const line of [...damage.map(({ message }) => message), ...warnings])
-    log.warn({ path: target.path }, input.withDisplayPaths(line));
+  const { warnings = [], notes = [] } = member ?? {};
+  for (const line of warnings) log.warn({ path: target.path }, input.withDisplayPaths(line));
   for (const line of notes) log.info({ path: target.path }, line);
   const last = member?.rows ?? new BoltView(database.source);
   const segments = member?.wal?.segments ?? [];
   const hasTerm = last.get('meta', TERM) !== undefined;
-  const point = target.until
-    ? await resolveInMember(
-        target.until,
-        { ...toSpan(last, member?.wal), pacer },
-        { wal: member?.wal, path: 'DATA-DIR' },
-      )
-    : undefined;
-  if (point) log.info({ path: target.path }, `serving ${point.message}`);
-  const revision = point?.revision ?? target.revision;
   const shown = revision === undefined ? last : new AtRevision(last, revision);
   const scratch = target.isScratch ? await openScratch(shown, options, context) : undefined;
   try {

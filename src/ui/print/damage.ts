@@ -11,6 +11,23 @@ import { hintLines, wrapped } from './text.ts';
 
 /** Maximum number of notes printed for one code. Other findings are printed once. The rest are counted. */
 const SHOWN_NOTES = 3;
+/** The notes on the sources of what is shown. */
+const SOURCE_NOTES: readonly ErrorCode[] = ['log.replay', 'mvcc.compacted'];
+
+/** The findings on sound files whose content may not be that of the cluster. */
+const DOUBTS: readonly ErrorCode[] = ['recover.doubt', 'recover.loss'];
+
+/** Returns whether a finding is always printed. A reader names a key only if it shows that key. */
+function isNeverFolded({ severity, code, where }: Finding): boolean {
+  if (severity === 'note') return where.key !== undefined || SOURCE_NOTES.includes(code);
+  return DOUBTS.includes(code);
+}
+
+function chooseLabel({ severity, code }: Finding): string {
+  if (severity === 'note') return 'Note';
+  if (DOUBTS.includes(code)) return 'Doubt';
+  return affectedBy({ code }) === 'call' ? 'Skipped' : 'Damage';
+}
 
 export class DamageReport {
   readonly #shownCounts = new Map<string, number>();
@@ -20,6 +37,8 @@ export class DamageReport {
   #damageCount = 0;
   /** Number of those findings that only name an encoding that is not supported. */
   #unsupportedCount = 0;
+  /** Number of those that are only doubts, and need no hint. */
+  #doubtCount = 0;
   /** False if all that was skipped is sound, like an encrypted object. */
   #hasDamagedFile = false;
   /** Whether the SHA-256 shows a change, which can lie in any value. */
@@ -35,17 +54,17 @@ export class DamageReport {
   readonly sink: FindingSink = (finding) => {
     const { severity, code } = finding;
     if (countsAsDamage({ severity })) this.#damageCount++;
+    if (DOUBTS.includes(code)) this.#doubtCount++;
     if (code === 'kube.unsupported') this.#unsupportedCount++;
     this.#hasDamagedFile ||= severity !== 'note' && affectedBy(finding) !== 'call';
     this.#hasChangedByte ||= code === 'backup.digest';
     // A note must not hide damage that has the same code.
     const [group, shownMax] = severity === 'note' ? [`note ${code}`, SHOWN_NOTES] : [code, 1];
     const shownCount = this.#shownCounts.get(group) ?? 0;
-    if (shownCount === shownMax)
+    if (shownCount >= shownMax && !isNeverFolded(finding))
       return void this.#hiddenCounts.set(code, (this.#hiddenCounts.get(code) ?? 0) + 1);
     this.#shownCounts.set(group, shownCount + 1);
-    const label = severity === 'note' ? 'Note' : affectedBy({ code }) === 'call' ? 'Skipped' : 'Damage';
-    writeError(wrapped('', `${label}: ${code}: ${this.#place(finding)}`, 2));
+    writeError(wrapped('', `${chooseLabel(finding)}: ${code}: ${this.#place(finding)}`, 2));
   };
 
   /** Returns the message with its location. A long file name is whole only where it is first named. */
@@ -69,6 +88,7 @@ export class DamageReport {
   finish(paths: string | readonly string[], check: ShellText = sh`verify`): ExitStatus {
     for (const [code, count] of this.#hiddenCounts) writeError(`and ${withCommas(count)} more of ${code}\n`);
     if (this.#damageCount === 0) return 'good';
+    if (this.#damageCount === this.#doubtCount) return 'damage';
     const shown = `only the readable data was shown${this.#hasChangedByte ? ', and it may be wrong' : ''}`;
     const command = sh`etcdkit ${check} ${[paths].flat().map(this.#nameInput).map(argument)}`;
     const canCheck = check !== '' && this.#hasDamagedFile;

@@ -11,6 +11,7 @@ const TESTS = flagEffectTests(kvEventsCommand, {
   'from-key': [`${EVENTS} l`, '--from-key', /^txn1$/m],
   'from-rev': [EVENTS, '--from-rev 17', /^txn1$/m],
   'to-rev': [EVENTS, '--to-rev 15', /^txn1$/m],
+  backups: ['kv events data --from-rev 5', '--backups backup.db', /was compacted/],
   'wal-dir': ['kv events data', '--wal-dir absent', /no WAL at absent/],
 });
 for (const [title, run] of TESTS) test(title, run);
