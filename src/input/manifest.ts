@@ -18,7 +18,7 @@ export const MANIFEST_SIZE_MAX = 4 << 20;
 /** The first two versions both store this number. The second only allows further names of parts. */
 const FORMAT = 1;
 
-/** `running member`: the database was fetched through the API, and the WAL was copied while in use. */
+/** `running member`: the database was copied or fetched, and the WAL was copied while in use. */
 export const BUNDLE_KINDS = ['member', 'running member', 'backup', 'database'] as const;
 export type BundleKind = (typeof BUNDLE_KINDS)[number];
 

@@ -61,7 +61,7 @@ import {
   type KnownLosses,
 } from './recover-summary.ts';
 import { writeBackup, type WrittenBackup } from '../output/write-backup.ts';
-import { openRunningCopy } from '../output/capture/running-copy.ts';
+import { openRunningCopy, openRunningSource } from '../output/capture/running-copy.ts';
 
 /** A smaller file, such as the token of k3s, cannot hold a page of keys. */
 const STRAY_BYTES_MAX = 4096;
@@ -170,9 +170,9 @@ async function openWithFiles(
   const input = await openDamagedInput(path, { walDir, appliesWalToFile: true }, context);
   try {
     const { snapDir, databases } = listMemberFiles(input);
-    // An earlier point does not depend on the last writes, so the member may run.
-    if (!until || snapDir === undefined || databases.length === 0 || !input.isLocked()) return input;
-    const copy = await openRunningCopy(input, { hasDatabase: true });
+    if (snapDir === undefined || databases.length === 0 || !input.isLocked()) return input;
+    // An earlier point does not depend on the last writes.
+    const copy = await (until ? openRunningCopy(input, { hasDatabase: true }) : openRunningSource(input));
     input[Symbol.dispose]();
     return copy;
   } catch (error) {

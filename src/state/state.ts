@@ -20,7 +20,7 @@ import {
 } from '../errors.ts';
 import type { Keyring } from '../format/kube/encryption.ts';
 import type { IncludedFiles } from '../input/included-files.ts';
-import { openConsistentCopy } from '../input/consistent-copy.ts';
+import { openInputDatabase } from '../output/capture/capture.ts';
 import type { Context } from '../context.ts';
 import { inputDisplayName, type InputOptions, type OpenedInput, openInput } from '../input/input.ts';
 import { readTakenAtMs } from '../input/taken-at.ts';
@@ -253,7 +253,7 @@ async function readOpenedSource<T>(
   const files = isWalIgnored ? recognise(input.files.database) : input.files;
   const path = isWalIgnored ? input.withDisplayPaths(files.database) : input.name;
   const isLive = input.isLocked();
-  const copy = isLive && !hasDigest(files) ? await openConsistentCopy(files.database, context) : undefined;
+  const copy = isLive && !hasDigest(files) ? await openInputDatabase(input) : undefined;
   // A concurrent writer can cause false findings, so they are held back until the input is known to be unchanged.
   const findings = new HeldFindings(copy || files.kind === 'backup' ? report : undefined);
   const member =

@@ -199,8 +199,9 @@ async function assertRefusesLocked(t: TestContext, of: Case, before: Tree, locke
   assert.deepEqual(differences(readTree(root), before), []);
 }
 
-/** Cases that read a file without regard to its lock. They fail only if the file changes. */
+/** Cases that read a file without regard to its lock, or through a copy. */
 const IGNORING_LOCK = [
+  /^(?:save|recover) of a stopped member$/,
   /^defrag of a file to a new one$/,
   /^restore(?! from a stopped member)/,
   /^extract of Kubernetes objects$/,

@@ -34,7 +34,8 @@ import { readWal, requireSegments } from '../../datadir/wal-reading.ts';
 import { assertAbsent, assertOutside } from '../../output/path.ts';
 import { deliver, type Destination } from '../../output/delivery.ts';
 import { assertReadsBack, type ExpectedPart } from '../../output/read-back.ts';
-import { copyRunningMember, fetchDatabase } from '../../output/capture/running-member.ts';
+import { fetchDatabase } from '../../output/capture/member-backup.ts';
+import { copyRunningMember } from '../../output/capture/running-member.ts';
 import { changedWhileRead } from '../../store/database.ts';
 import { lockedByEtcd } from '../../base/fs/lock.ts';
 import { step } from '../../base/text/step.ts';
@@ -89,6 +90,7 @@ export async function createBundle(options: CreateOptions, context: Context): Pr
   if (isLockedLevel(path)) throw inUse(path, path);
   using input = await openInput(path, options, context);
   if (!options.acceptLoss) input.assertSound();
+  if (input.isDirectory && input.isLocked()) return await create({ ...options, isRunning: true }, context);
   const memberDir = memberAround(input.path);
   if (memberDir !== undefined)
     context.notice?.(
@@ -98,9 +100,13 @@ export async function createBundle(options: CreateOptions, context: Context): Pr
 }
 
 /** Creates the bundle. `opened` is the open input; it is undefined for loose files and for a running member. */
-async function create(options: CreateOptions, context: Context, opened?: OpenedInput): Promise<CreateReport> {
+async function create(
+  options: CreateOptions & { isRunning?: boolean },
+  context: Context,
+  opened?: OpenedInput,
+): Promise<CreateReport> {
   const began = performance.now();
-  const { to, container, server } = options;
+  const { to, container, server, isRunning = server !== undefined } = options;
   const [path, ...more] = options.paths;
   const source = path ?? server?.endpoint;
   if (source === undefined) throw new UsageError('usage.arguments', 'there is nothing to bundle');
@@ -109,7 +115,7 @@ async function create(options: CreateOptions, context: Context, opened?: OpenedI
   const scratch = temporaryPath('file' in to ? to.file : join(tmpdir(), 'bundle'));
   const linked = more.length > 0 ? linkLooseFiles(options.paths) : undefined;
   try {
-    const input = server
+    const input = isRunning
       ? await copyFrom(server, path, options.walDir, { scratch, context })
       : stopped(opened?.path ?? linked?.path ?? source, opened?.walDir ?? options.walDir, source);
     const { acceptLoss = false, madeWith, madeAt } = options;
@@ -132,7 +138,7 @@ async function create(options: CreateOptions, context: Context, opened?: OpenedI
     return { manifest: contents.manifest, ...written, tookMs: performance.now() - began };
   } catch (error) {
     const names = linked?.names ?? new DisplayNames();
-    if (server) names.add(scratch, source);
+    if (isRunning) names.add(scratch, source);
     throw names.withDisplayPaths(error);
   } finally {
     linked?.remove();
@@ -170,16 +176,16 @@ function inUse(source: string, directory: string): RefusedError {
   );
 }
 
-/** Writes the server's backup to `scratch`, together with the WAL from `path` if that is set. */
+/** Writes the database of a running member to `scratch`, together with the WAL from `path` if that is set. */
 async function copyFrom(
-  server: EndpointOptions,
+  server: EndpointOptions | undefined,
   path: string | undefined,
   walDir: string | undefined,
   { scratch, context }: { scratch: string; context: Context },
 ): Promise<Given> {
   if (path === undefined) {
     if (walDir !== undefined) throw new UsageError('usage.arguments', '--wal-dir requires a data directory');
-    await fetchDatabase(server, { path: scratch, hasTrailer: true }, context);
+    await fetchDatabase(server!, { path: scratch, hasTrailer: true }, context);
     return { path: scratch };
   }
   const local = toLocalPath(path);

@@ -12,7 +12,7 @@ import type { RunOptions, Warned } from '../../ui/options.ts';
 import { VERSION } from '../../version.ts';
 import { type Container, createBundle } from './bundle.ts';
 
-/** The options of `bundleCreate`. It needs either `output` or `toCommand`, and `endpoints` for a running member. */
+/** The options of `bundleCreate`. It needs either `output` or `toCommand`. */
 export interface BundleCreateOptions extends RunOptions, ConnectionOptions {
   /** Path of the bundle, which must not exist. It ends in `.tar.gz`, `.tgz`, `.tar` or `.db.gz`. */
   output?: string | undefined;

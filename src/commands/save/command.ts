@@ -28,7 +28,7 @@ export const saveCommand = defineOperation({
   name: 'snapshot save',
   summary: 'Save a backup (snapshot) from a running server or a stopped member',
   detail: [
-    'With --output, the argument is the data directory of a stopped member. Without it, the argument names the backup, as with etcdctl. Without --endpoints and a directory, the etcd of this host is saved.',
+    'With --output, the argument is the data directory of a member, which is copied to TMPDIR first if it is running. Without it, the argument names the backup, as with etcdctl. Without --endpoints and a directory, the etcd of this host is saved.',
     'The backup appears only after it has been verified; for stdout, it is staged in TMPDIR until then. If the server sends nothing for 5 minutes, or for --timeout, the command fails.',
     'The free pages in the backup of a server are zeroed, because they hold deleted values. --compat keeps the bytes of the server.',
     'The database of a stopped member lags behind its WAL, so a plain copy of member/snap/db loses the last acknowledged writes. This command checks every WAL record and applies it as a server would.',

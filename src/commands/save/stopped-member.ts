@@ -1,13 +1,13 @@
 /**
- * `snapshot save` from the directory of a stopped member: writes a backup of the database with the WAL applied. A
+ * `snapshot save` from the directory of a member: writes a backup of the database with the WAL applied. A
  * plain copy of `member/snap/db` loses the last acknowledged writes.
  */
 import { RefusedError, type ToolError, UsageError } from '../../errors.ts';
 import type { Context } from '../../context.ts';
 import { openInput } from '../../input/input.ts';
-import { runningMember } from '../../datadir/assert-stopped.ts';
 import { describePeers } from '../../datadir/membership.ts';
 import { DISPUTED_REMEDY } from '../../state/uncertain-requests.ts';
+import { openRunningSource } from '../../output/capture/running-copy.ts';
 import { OutputFile } from '../../output/file.ts';
 import {
   describeFirstLoss,
@@ -42,11 +42,11 @@ export async function saveSnapshot(
     });
   }
   const file = new OutputFile(output, { inputs: [dataDir, files.walDir] }, context);
-  if (input.isLocked()) throw runningMember(files.database);
+  using copy = input.isLocked() ? await openRunningSource(input) : undefined;
   const refusal = (known: KnownLosses, obstacle: ToolError | undefined): ToolError =>
     obstacle ?? lossError(known, dataDir);
   using recovery = await openRecovery(
-    [input],
+    [copy ?? input],
     { ...options, refusal: options.acceptLoss ? undefined : refusal },
     context,
   );

@@ -43,7 +43,7 @@ export const upgradeCheckCommand = defineOperation({
     "It also checks the flags and variables of this host's etcd if that uses the directory, or else the settings in --config-file. Without an argument, it checks the etcd of this host.",
     'On a host, or with --endpoints, it shows the version and the role of each member, and says which is next. READY then also means that the order of versions is right, and that three or more voters keep their quorum while this member restarts. With endpoints alone, no files are checked, so the verdict is UNCHECKED.',
     'Nothing is locked or changed. Run it before and after the restart of each member; "etcdkit runbook upgrade" has the steps.',
-    "The pages of a running member are checked in a copy in TMPDIR. If the database is too large or too busy for that, a backup is fetched from that member, with the host's settings or --endpoints.",
+    "The pages of a running member are checked in a copy in TMPDIR. If compactions prevent that, a backup is fetched from that member, with the host's settings or --endpoints.",
     'Exits with 3 if the server would fail (FATAL), or would lose data, misread it or refuse writes (LOSSY). Exits with 1 if the pages or the other members could not be checked (UNCHECKED).',
   ],
   operands: { usage: '[dir|file]', min: 0, max: 1, upstream: 'own' },

@@ -1,4 +1,8 @@
 /** Verifies the data before an upgrade. With damaged pages, a server of any version crashes or serves wrong data. */
+import { join } from 'node:path';
+import { onDispose } from '../../base/closing.ts';
+import { TemporaryDirectory } from '../../base/fs/temporary-directory.ts';
+import { DisplayNames } from '../../base/text/display-names.ts';
 import { andMore } from '../../base/text/humanize.ts';
 import { assertAccessible } from '../../check/outcome.ts';
 import type { VerifyReport } from '../../check/report.ts';
@@ -10,7 +14,8 @@ import { changedWhileRead } from '../../store/database.ts';
 import type { Context } from '../../context.ts';
 import type { UpgradeInput } from '../../inspect/upgrade-input.ts';
 import { hinted, hintSteps } from '../../base/text/step.ts';
-import { type MemberAccess, verifyRunning } from './running.ts';
+import type { MemberAccess } from '../../host/member-endpoint.ts';
+import { captureDatabase } from '../../output/capture/capture.ts';
 
 /** Codes of the findings that the caller judges for the target version. */
 const JUDGED_BY_TARGET: readonly ErrorCode[] = ['log.start', 'schema.version'];
@@ -37,6 +42,23 @@ export async function judgeData(
     if (!(error instanceof ToolError) || error.code === 'interrupted') throw error;
     return leftUnchecked(error);
   }
+}
+
+async function verifyRunning(
+  { input }: UpgradeInput,
+  access: MemberAccess,
+  context: Context,
+): Promise<VerifyReport['findings']> {
+  const { signal, progress } = context;
+  const directory = new TemporaryDirectory('copy');
+  using _ = onDispose(() => directory.remove());
+  const target = join(directory.path, 'db');
+  await captureDatabase({ ...input, access }, target, context);
+  const report = await verify(target, { signal, progress: progress?.('checking the data') });
+  assertAccessible(report);
+  const names = new DisplayNames();
+  names.add(target, input.database);
+  return names.withDisplayPaths(report.findings);
 }
 
 async function judgeStopped(

@@ -38,7 +38,7 @@ import { adviceOn, type Situation } from './advice.ts';
 import { type ClusterRoute, ctlSteps } from './ctl-step.ts';
 import { judgeData } from './data.ts';
 import { judgeOlder, judgeOrder } from './order.ts';
-import type { MemberAccess } from './running.ts';
+import type { MemberAccess } from '../../host/member-endpoint.ts';
 import { judgeState } from './state.ts';
 import type { UpgradeCheckResult } from './types.ts';
 

@@ -6,7 +6,7 @@ import { Pacer } from '../../base/work/pacer.ts';
 import { checkSize } from '../../check/database.ts';
 import { type Finding, type FindingSink, ToolError } from '../../errors.ts';
 import type { BoltFile } from '../../format/bolt/file.ts';
-import { openConsistent } from '../../input/consistent-copy.ts';
+import { openInputDatabase } from '../../output/capture/capture.ts';
 import type { Context } from '../../context.ts';
 import { openInput, type OpenedInput } from '../../input/input.ts';
 import { assertUnchanged, type Database } from '../../store/database.ts';
@@ -55,8 +55,7 @@ export async function readOpenedDatabase<T>(
   const hold: FindingSink = (finding) => {
     if (waiting.push(finding) >= WAITING_MAX) release();
   };
-  const { signal } = context;
-  using database: Database = await openConsistent(input.database, { signal, report: hold });
+  using database: Database = await openInputDatabase(input, hold);
   try {
     damage.forEach(hold);
     checkSize(database, hold);

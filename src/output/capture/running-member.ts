@@ -1,14 +1,13 @@
 /**
- * Copies a running member to a data directory. The database is fetched from the server first, and the WAL is then
- * copied up to its last complete record.
+ * Copies the files with which a running member would start to a data directory. The database comes first, and the WAL is
+ * then copied up to its last complete record.
  */
 import { basename, join } from 'node:path';
 import { Pacer } from '../../base/work/pacer.ts';
 import type { EndpointOptions } from '../../client/with-client.ts';
 import { CorruptError, type ToolError } from '../../errors.ts';
-import { TRAILER_SIZE } from '../../format/backup/trailer.ts';
 import { formatSegmentName } from '../../format/wal/name.ts';
-import { highestIndex, listSegments, type WalEnd, WalReader, type Segment } from '../../format/wal/reader.ts';
+import { highestIndex, listSegments, type WalEnd } from '../../format/wal/reader.ts';
 import type { Context } from '../../context.ts';
 import type { BundleCut } from '../../input/manifest.ts';
 import { listRenamedSegments } from '../../input/member-files.ts';
@@ -16,34 +15,18 @@ import { CHANGED, retryIfChanged } from '../../datadir/changing-files.ts';
 import { chooseMemberFiles, type WalSummary, summarizeWal } from '../../datadir/needed-files.ts';
 import { readSchemaLeniently } from '../../datadir/schema-reader.ts';
 import { removeTree } from '../../base/fs/remove-tree.ts';
-import { receiveBackup } from './fetch.ts';
+import { DATABASE_NAME } from '../../format/datadir.ts';
+import { captureDatabase } from './capture.ts';
+import { fetchDatabase, readMemberId } from './member-backup.ts';
 import { copyStart } from './copy-start.ts';
 
-const FILE_MODE = 0o600;
 const DIRECTORY_MODE = 0o700;
 /** Number of attempts to copy the WAL. A few are enough, because a server completes a record within milliseconds. */
 const TRIES = 15;
 
-/** Writes a server's backup to `path`. Removes the SHA-256 trailer unless `hasTrailer` is set. */
-export async function fetchDatabase(
-  server: EndpointOptions,
-  { path, hasTrailer }: { path: string; hasTrailer: boolean },
-  context: Context,
-): Promise<void> {
-  const { disk, signal, progress } = context;
-  const fd = disk.create(path, FILE_MODE);
-  try {
-    const pacer = new Pacer({ signal, progress: progress?.('fetching') });
-    const write = (bytes: Uint8Array, position: number): void => disk.write(fd, bytes, position);
-    const { sizeBytes } = await receiveBackup(server, { write }, pacer, context);
-    if (!hasTrailer) disk.truncate(fd, sizeBytes - TRAILER_SIZE);
-  } finally {
-    disk.close(fd);
-  }
-}
-
 interface RunningMember {
-  server: EndpointOptions;
+  /** The server from which to fetch the database. Without it, the database is captured. */
+  server: EndpointOptions | undefined;
   snapDir: string;
   walDir: string;
 }
@@ -59,8 +42,10 @@ export async function copyRunningMember(
   const to = { snapDir: join(memberDir, 'snap'), walDir: join(memberDir, 'wal') };
   for (const path of [target, memberDir, to.snapDir]) disk.makeDirectory(path, DIRECTORY_MODE);
   const database = join(to.snapDir, 'db');
-  const memberId = readMemberId(listSegments(walDir).segments);
-  await fetchDatabase({ ...server, memberId }, { path: database, hasTrailer: false }, context);
+  if (server) {
+    const memberId = readMemberId(walDir);
+    await fetchDatabase({ ...server, memberId }, { path: database, hasTrailer: false }, context);
+  } else await captureDatabase({ database: join(snapDir, DATABASE_NAME), walDir }, database, context);
   const consistentIndex = readSchemaLeniently(database).consistentIndex ?? 0;
   const attempt = async (isLast: boolean): Promise<Map<string, BundleCut> | typeof CHANGED> => {
     try {
@@ -75,13 +60,6 @@ export async function copyRunningMember(
     }
   };
   return (await retryIfChanged(attempt, { tries: TRIES, signal: context.signal })) as Map<string, BundleCut>;
-}
-
-/** Returns the member id in the WAL's metadata. */
-function readMemberId(segments: readonly Segment[]): bigint | undefined {
-  const reader = new WalReader(segments.slice(-1), { findings: () => {} });
-  for (const _ of reader.events()) if (reader.metadata) break;
-  return reader.metadata?.nodeId;
 }
 
 interface MemberDirectories {

@@ -293,12 +293,13 @@ test('fails if the input changes while it is bundled', async (t) => {
   assert.ok(isTouched);
 });
 
-test('rejects a running member and suggests --endpoints', NEEDS_LOCKS, async (t) => {
+test('copies a running member, and rejects its database alone', NEEDS_LOCKS, async (t) => {
   const folder = scratch(t);
   const dataDir = smallMember(folder, '3.6');
   const lock = await lockExclusive(join(dataDir, 'member', 'snap', 'db'), { timeoutMs: 1000 });
   t.after(() => lock.release());
-  await assert.rejects(bundle(dataDir, join(folder, 'x.tar.gz')), {
+  assert.equal((await bundle(dataDir, join(folder, 'all.tar.gz'))).manifest.kind, 'running member');
+  await assert.rejects(bundle(join(dataDir, 'member', 'snap', 'db'), join(folder, 'x.tar.gz')), {
     code: 'lock.held',
     hint: /bundle create .* --endpoints URL/,
   });

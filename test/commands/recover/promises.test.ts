@@ -244,8 +244,8 @@ failureTests('recover', [
       }),
   })),
   {
-    when: 'a running etcd',
-    line: 'data -o out.db',
+    when: 'only the database of a running etcd',
+    line: `${DATABASE} -o out.db`,
     exitCode: 4,
     code: 'lock.held',
     prepare: (folder) => folder.lock(),

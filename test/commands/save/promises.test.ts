@@ -3,7 +3,6 @@ import assert from 'node:assert/strict';
 import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { lockExclusive } from '../../../src/base/fs/lock.ts';
 import { verify } from '../../../src/check/verify.ts';
 import { CorruptError } from '../../../src/errors.ts';
 import { ENTRY_TYPE } from '../../../src/format/proto/raftpb.ts';
@@ -21,7 +20,6 @@ import { readDatabaseRows } from '../../support/database-rows.ts';
 import { scratch } from '../../support/scratch.ts';
 import { SimulatedMember, walPath } from '../../support/simulated-member.ts';
 import { puts } from '../../support/workloads.ts';
-import { NEEDS_LOCKS } from '../../support/needs.ts';
 import {
   assertDurable,
   assertKeepsLateFile,
@@ -136,12 +134,9 @@ test('a directory that cannot be restored leaves nothing behind', async (t) => {
   assert.deepEqual(readdirSync(folder), ['data']);
 });
 
-test('rejects a running member, a file, a missing WAL and an existing output', NEEDS_LOCKS, async (t) => {
+test('rejects a file, a missing WAL and an existing output', async (t) => {
   const { folder, dataDir, output } = given(t);
   const database = join(dataDir, 'member', 'snap', 'db');
-  const lock = await lockExclusive(database, { timeoutMs: 1000 });
-  await assert.rejects(saveSnapshot({ dataDir, output }, context), { code: 'lock.held' });
-  lock.release();
   await assert.rejects(saveSnapshot({ dataDir: database, output }, context), { code: 'kind.unknown' });
   await assert.rejects(saveSnapshot({ dataDir, output, walDir: scratch(t) }, context), {
     code: 'wal.sequence',

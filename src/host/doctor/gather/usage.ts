@@ -11,7 +11,7 @@ import { measureSpace, type SpaceReport } from '../../../inspect/space/measure.t
 import { FREE_PAGES, OVERHEAD } from '../../../inspect/space/parts.ts';
 import { sumBytes } from '../../../inspect/space/rows.ts';
 
-/** A large database is read in place. Even at its quota, it changes when a lease expires. */
+/** Without room for a copy, the database is read in place. Even at its quota, it changes when a lease expires. */
 const TRIES = 3;
 
 const PART_USES = [

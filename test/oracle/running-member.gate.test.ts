@@ -1,7 +1,16 @@
-// `upgrade check` reads the pages of a running etcd: in a copy, or else in a backup from that member.
+// The commands read a running etcd: in a copy, or else in a backup from that member.
 // @needs etcd
 import assert from 'node:assert/strict';
-import { closeSync, openSync, readdirSync, readFileSync, truncateSync, writeSync } from 'node:fs';
+import fs, {
+  closeSync,
+  openSync,
+  readdirSync,
+  readFileSync,
+  statSync,
+  truncateSync,
+  writeSync,
+} from 'node:fs';
+import { syncBuiltinESMExports } from 'node:module';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { type CommandResult, runCommand } from '../support/command.ts';
@@ -14,7 +23,7 @@ const skip = skipReason('3.6');
 
 /** Starts a member with an old page that it does not read again. */
 async function startMember(t: TestContext): Promise<EtcdServer> {
-  const args = ['--backend-batch-limit=1'];
+  const args = ['--backend-batch-limit=1', '--compaction-batch-limit=1', '--compaction-sleep-interval=1h'];
   const server = await startAlone('3.6', { dataDir: join(scratch(t), 'data'), unsafeNoFsync: true, args });
   t.after(() => server.kill());
   for (let i = 0; i < 12; i++)
@@ -30,7 +39,21 @@ function zeroOldPage({ dataDir }: EtcdServer): void {
   closeSync(fd);
 }
 
-const growBeyondCopy = ({ dataDir }: EtcdServer): void => truncateSync(databaseOf(dataDir), 2 ** 30 + PAGE);
+/** Starts a compaction that never ends, and changes the file whenever a copy has begun. */
+async function preventCopy(t: TestContext, server: EtcdServer): Promise<void> {
+  await ask(server, ['compact', '12']);
+  const database = databaseOf(server.dataDir);
+  const write = fs.writeSync;
+  t.mock.method(fs, 'writeSync', (...parameters: unknown[]): unknown => {
+    if (parameters[4] === 0) truncateSync(database, statSync(database).size + PAGE);
+    return Reflect.apply(write, fs, parameters);
+  });
+  syncBuiltinESMExports();
+  t.after(() => {
+    t.mock.restoreAll();
+    syncBuiltinESMExports();
+  });
+}
 
 async function check(t: TestContext, { dataDir }: EtcdServer, ...flags: string[]): Promise<CommandResult> {
   const environment = { ETCDKIT_ROOT: scratch(t), TMPDIR: scratch(t) };
@@ -52,26 +75,48 @@ test('finds a zeroed page in a copy', { skip }, async (t) => {
   assertVerdict(await check(t, server), 3, /NOT READY[^]*page \d+/);
 });
 
-test('finds a zeroed page of a large database in a backup from that member', { skip }, async (t) => {
+test('finds a zeroed page in a backup from that member', { skip }, async (t) => {
   const [server, other] = [await startMember(t), await startMember(t)];
   const endpoints = `--endpoints=${other.endpoint},${server.endpoint}`;
-  const size = readFileSync(databaseOf(server.dataDir)).length;
-  growBeyondCopy(server);
+  await preventCopy(t, server);
   assertVerdict(await check(t, server, endpoints), 0, /: READY/);
-  truncateSync(databaseOf(server.dataDir), size);
   zeroOldPage(server);
-  growBeyondCopy(server);
   assertVerdict(await check(t, server, endpoints), 3, /NOT READY[^]*page \d+/);
 });
 
 test('is UNCHECKED without a copy and without a backup from that member', { skip }, async (t) => {
   const [server, other] = [await startMember(t), await startMember(t)];
-  growBeyondCopy(server);
-  assertVerdict(await check(t, server, '--quiet'), 1, /UNCHECKED[^]*--endpoints/);
-  assertVerdict(await check(t, server, `--endpoints=${other.endpoint}`), 1, /UNCHECKED[^]*is member/);
+  await preventCopy(t, server);
+  assertVerdict(
+    await check(t, server, `--endpoints=${other.endpoint}`),
+    1,
+    /UNCHECKED[^]*is member[^]*--endpoints/,
+  );
   const { stdout } = await check(t, server, '--json');
   const { verdict, notChecked, warnings } = JSON.parse(stdout) as Record<string, string[]>;
   assert.equal(verdict, 'unchecked');
   assert.ok(notChecked!.includes('integrity'));
   assert.match(warnings!.join(), /the pages were not checked/);
+});
+
+test('the other commands fetch from the process that has the database', { skip }, async (t) => {
+  const [server, other] = [await startMember(t), await startMember(t)];
+  await preventCopy(t, server);
+  const { dataDir } = server;
+  const output = join(scratch(t), 'saved.db');
+  const environment = { ETCDKIT_ROOT: '/', ETCDCTL_ENDPOINTS: other.endpoint };
+  const read = await runCommand(['kv', 'get', dataDir, 'k0'], { environment });
+  assertVerdict(read, 0, /needle/);
+  assert.ok(read.stderr.includes(`using ${server.endpoint}`), read.stderr);
+  const saved = await runCommand(['save', dataDir, '-o', output], { environment });
+  assertVerdict(saved, 0, /revision 13/);
+});
+
+test('gives both reasons if neither way works', { skip }, async (t) => {
+  const [server, other] = [await startMember(t), await startMember(t)];
+  await preventCopy(t, server);
+  const environment = { ETCDKIT_ROOT: scratch(t), ETCDCTL_ENDPOINTS: other.endpoint };
+  const { exitCode, stderr } = await runCommand(['hashkv', server.dataDir], { environment });
+  assert.equal(exitCode, 1);
+  assert.match(stderr, /faster than it can be copied, and the member sent no backup: \S+ is member/);
 });
