@@ -64,8 +64,7 @@ test('takes a backup in which a compaction has dropped the last write', async (t
 
 /** Makes every file system report this type and these free bytes. */
 function limitRoom(t: TestContext, type: number, freeBytes: number): void {
-  const stats = fs.statfsSync('.');
-  t.mock.method(fs, 'statfsSync', () => ({ ...stats, type, bsize: 1, bavail: freeBytes }));
+  t.mock.method(fs, 'statfsSync', () => ({ type, bsize: 1, bavail: freeBytes }));
   t.mock.method(process, 'availableMemory', () => 1000);
   syncBuiltinESMExports();
   t.after(() => {
