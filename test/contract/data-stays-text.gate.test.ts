@@ -16,6 +16,7 @@ import {
   sealed,
 } from '../store/database-builder.ts';
 import { tarOf } from '../support/archives.ts';
+import { backupName } from '../support/backup-names.ts';
 import { runCommand } from '../support/command.ts';
 import { readFixture } from '../support/fixtures.ts';
 import { scratch } from '../support/scratch.ts';
@@ -36,7 +37,8 @@ const LINES = [
   'verify TAR',
   'verify NAME',
   'backup ls DIR',
-  'backup prune DIR --keep 1',
+  'backup ls STORED',
+  'backup prune STORED --keep 1 --dry-run',
   'restore DB --data-dir OUT --dry-run',
   'recover DB -o OUT',
   'edit DB --compact -o OUT',
@@ -176,6 +178,7 @@ for (const [kind, plant] of Object.entries(PLANTS)) {
   const folder = join(root, name);
   const words: Record<string, string> = {
     DIR: folder,
+    STORED: join(root, `${name}.stored`),
     DB: join(folder, `${name}.db`),
     TAR: join(root, 'backups.tar'),
     EMPTY: join(root, 'empty.db'),
@@ -188,6 +191,8 @@ for (const [kind, plant] of Object.entries(PLANTS)) {
   const backup = buildBackup(name);
   mkdirSync(folder);
   writeFileSync(words['DB']!, backup);
+  mkdirSync(words['STORED']!);
+  for (const timeMs of [1e12, 1.1e12]) writeFileSync(join(words['STORED']!, backupName({ timeMs })), backup);
   writeFileSync(words['SNAP']!, readFixture('datadir/snap-3.6-0000000000000002-0000000000000015.snap'));
   writeFileSync(words['FACTS']!, buildFacts(name));
   writeFileSync(words['EMPTY']!, sealed(buildDatabase()));

@@ -113,7 +113,10 @@ for (const [title, bytes, cause, next] of FOREIGN) {
 test('not-an-etcd-file: names a backup in a directory of backups', async (t) => {
   const folder = dirname(fileOf(t, BACKUP));
   writeFileSync(join(folder, 'state.db'), SQLITE);
-  assert.match(runPrinted(await assertCause(t, folder, /directory of backups/), folder), /:\s+GOOD/);
+  const { findings, next } = await verifySnapshot(folder, {}, plainContext());
+  assert.match(findings[0]!.message, /directory of backups/);
+  await assert.rejects(status(folder), /directory of backups/);
+  assert.match(runPrinted(adviceText(next), folder), /:\s+GOOD/);
 });
 
 test('not-an-etcd-file: names the member directory for its wal and snap directories', async (t) => {

@@ -33,6 +33,7 @@ export const FOREIGN_FORMS: Readonly<Record<string, string>> = {
 
 /** The options that a command takes from its operands, after the inputs. */
 export const OPERAND_OPTIONS: Readonly<Record<string, readonly string[]>> = {
+  'backup prune': ['names'],
   'kv get': ['rangeEnd'],
   'kv ls': ['prefix'],
   'kv events': ['key', 'rangeEnd'],
