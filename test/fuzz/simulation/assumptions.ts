@@ -138,7 +138,7 @@ export async function hasSilentDamage(
       const content = damagedBytes({ ...file, damage: [...staleMetas, damage] })!;
       const path = join(folder, 'probe.db');
       writeFileSync(path, content.subarray(0, content.length - (content.length % PAGE_SIZE)));
-      const { findings } = await verify(path, {});
+      const { findings } = await verify(path, { isStrict: true });
       if (findings.some(({ severity, code }) => severity !== 'note' && !isHidden(code))) continue;
       const [before, after] = [rowsOf(damagedBytes({ ...file, damage: staleMetas })!), rowsOf(content)];
       const changed = [...new Set([...before.keys(), ...after.keys()])].filter(

@@ -124,6 +124,8 @@ export function drawHot(random: Random): Request {
 export const RENEWAL_PREFIX = '/registry/leases/kube-node-lease/';
 /** Size of a ConfigMap's data, so that it fills a whole page. */
 const LARGE_SIZE = 9000;
+/** The bytes before that data. */
+export const LARGE_START = /"data":\{"text":"/g;
 
 /** Adds Kubernetes objects to a workload: `share` of the requests renew a node lease, and a few write a large ConfigMap. */
 export function withKubernetes(workload: Workload, share: number): Workload {

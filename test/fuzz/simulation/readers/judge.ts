@@ -17,6 +17,8 @@ interface Case {
   folder: string;
 }
 
+const ZERO_PAGE = '\0'.repeat(PAGE_SIZE);
+
 export async function judgeReading(reading: Reading, asked: Case): Promise<Fault | undefined> {
   const { outcome, answer, error } = reading;
   const { question } = asked;
@@ -94,6 +96,8 @@ async function explain(answer: Answer, asked: Case): Promise<Fault> {
   const fits = (entry: TrueEntry): boolean => answer.fits(entry);
   if (timeMs !== undefined && [subject, ...backups].every((input) => isTakenBefore(input, timeMs)))
     return { kind: 'time-after-backup', detail: 'every backup was taken before that time' };
+  const zeroed = answer.lines.find((line) => line.startsWith('/registry/') && line.includes(ZERO_PAGE));
+  if (zeroed) return { kind: 'zeroed-value', detail: `${zeroed.split(' ', 1)[0]} has a page of zeros` };
   const lineage = ancestorsOf(endOf(subject, moment));
   const source = backups.find(
     (backup) => !lineage.includes(backup.last) && entriesOf(backup, asked).some(fits),

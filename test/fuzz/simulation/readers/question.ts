@@ -4,10 +4,12 @@ import { mkdirSync, utimesSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { formatBackupName, shortenDigest } from '../../../../src/backups/name.ts';
+import { latin1 } from '../../../../src/base/bytes/order.ts';
 import type { Random } from '../../../support/mutate.ts';
 import { type Moment, START_MS } from '../cluster.ts';
 import { addDamage, drawForm, withDamage, withHiddenDamage } from '../draw.ts';
-import { damagedBytes, DIGEST_SIZE, type Input, writeInput } from '../files.ts';
+import { damagedBytes, DIGEST_SIZE, type Input, PAGE_SIZE, writeInput } from '../files.ts';
+import { LARGE_START } from '../requests.ts';
 import { ancestorsOf, type TrueEntry } from '../state.ts';
 import { isOfOneHistory } from './truth.ts';
 
@@ -80,12 +82,23 @@ export function drawQuestion(random: Random, moment: Moment): Question {
 }
 
 function drawDamaged(random: Random, input: Input): Input {
-  if (input.kind !== 'backup') return random.pick([withDamage, withHiddenDamage])(random, input);
+  if (input.kind !== 'backup')
+    return random.pick([withDamage, withDamage, withHiddenDamage, withZeroedValue])(random, input);
   const damaged = withDamage(random, input);
   if (random.chance(0.8)) return damaged;
   const file = damaged.files[0]!;
   const offset = file.bytes.length - 1 - random.below(DIGEST_SIZE - 1);
   return addDamage(damaged, file, { kind: 'cut', offset, bytes: new Uint8Array() });
+}
+
+/** Zeroes the page in the middle of a large ConfigMap, which leaves the tree valid. */
+function withZeroedValue(random: Random, input: Input): Input {
+  const file = input.files[0]!;
+  const starts = [...latin1(file.bytes).matchAll(LARGE_START)];
+  if (starts.length === 0) return withDamage(random, input);
+  const { index, 0: start } = random.pick(starts);
+  const offset = Math.ceil((index + start.length) / PAGE_SIZE) * PAGE_SIZE;
+  return addDamage(input, file, { kind: 'zeroed', offset, bytes: new Uint8Array(PAGE_SIZE) });
 }
 
 /** Returns some of the backups, in the order in which they were taken. */
