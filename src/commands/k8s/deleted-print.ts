@@ -32,13 +32,16 @@ export function deletedText(
     table.head(),
     ...rows.map((row) => table.row(row)),
     commandLines(report, isVerbose),
-    hasTimes(report)
-      ? backupLines(report)
-      : stepLines(
-          `Each object is only as new as ${path}, because no WAL of ${report.missingFrom} reaches back to it`,
-        ),
+    hasTimes(report) ? backupLines(report) : stepLines(describeAge(report)),
     compactionLines(report),
   ].join('');
+}
+
+function describeAge({ path, missingFrom, laterVersionCount }: K8sDeletedResult): string {
+  if (laterVersionCount === 0)
+    return `Each object is only as new as ${path}, because no WAL of ${missingFrom} reaches back to it`;
+  const found = `${missingFrom} has the last version of ${plural(laterVersionCount, 'object')}`;
+  return `${found}, but its WAL has a gap after ${path}. An object that was last written in that gap is only as new as the backup, or is not listed`;
 }
 
 const hasTimes = ({ missingFrom, continuous }: K8sDeletedResult): boolean =>

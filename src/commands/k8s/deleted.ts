@@ -1,5 +1,5 @@
 /** `k8s deleted`: finds the deleted objects, and groups them into incidents. */
-import { partitionPoint } from '../../base/bytes/order.ts';
+import { latin1, partitionPoint } from '../../base/bytes/order.ts';
 import { argument, option, sh, type ShellText } from '../../base/text/shell.ts';
 import type { Context } from '../../context.ts';
 import { ToolError, UsageError } from '../../errors.ts';
@@ -9,6 +9,7 @@ import { flagText } from '../../ui/flags.ts';
 import type { Warned } from '../../ui/options.ts';
 import { openInput, sharingInputs } from '../../input/input.ts';
 import { isThere } from '../../base/fs/directory.ts';
+import type { KubeObjects } from '../../inspect/kube/objects.ts';
 import type { State } from '../../state/state.ts';
 import { deletedCommand } from './absence.ts';
 import { readCatalog } from './catalog.ts';
@@ -21,7 +22,7 @@ import {
   readTimeMs,
 } from './incidents.ts';
 import { readObjects } from './input.ts';
-import { type Comparison, compareWithNewer, type MissingOptions, withoutNewer } from './missing-keys.ts';
+import { type Comparison, type MissingOptions, readCompared } from './missing-keys.ts';
 import { decodingFlags, formatFlags, Selection, type SelectionOptions } from './selection.ts';
 
 /** The options of `k8sDeleted`. */
@@ -36,8 +37,10 @@ export interface K8sDeletedResult extends Warned {
   path: string;
   /** The newer input, if there are two. The compaction and `next` are then set only if they limit the list. */
   missingFrom: string | null;
-  /** Whether the WAL of that input reaches back to the older one. If not, there are no times, and each object is as in the older one. */
+  /** Whether the WAL of that input reaches back to the older one. If not, there are no times. */
   continuous: boolean;
+  /** Number of listed objects whose last version that input has behind a gap. Without a continuous WAL, the others are as in the older one. */
+  laterVersionCount: number;
   /** The time that `since` names. */
   sinceAt: string | null;
   /** The incidents, oldest first. */
@@ -65,30 +68,26 @@ export async function k8sDeleted(
   const since = options.since instanceof Date ? options.since.toISOString() : options.since;
   const sinceMs = since === undefined ? undefined : parseSince(since, context.notice);
   await using sharing = sharingInputs(context);
-  const withObjects = (
-    input: string,
-    opening: Parameters<typeof readObjects>[1],
-    read: Reader,
-  ): Promise<K8sDeletedResult> =>
-    readObjects(input, opening, sharing, async (objects) => {
-      const { path: name, inputFlags, compactRevision } = objects.state;
-      selection.resolve(objects, await readCatalog(objects));
-      const source = {
-        selection,
-        input: sh`${argument(name)}${inputFlags}`,
-        flags: decodingFlags(options),
-        compactRevision,
-      };
-      return await read({ objects, selection, encryptionConfig }, source);
-    });
+  const select = async (objects: KubeObjects, read: Reader): Promise<K8sDeletedResult> => {
+    const { path: name, inputFlags, compactRevision } = objects.state;
+    selection.resolve(objects, await readCatalog(objects));
+    const source = {
+      selection,
+      input: sh`${argument(name)}${inputFlags}`,
+      flags: decodingFlags(options),
+      compactRevision,
+    };
+    return await read({ objects, selection, encryptionConfig }, source);
+  };
   const fromHistory: Reader = (query, source) => readHistory(query, source, { ...options, sinceMs });
-  if (missingFrom === undefined) return await withObjects(path, options, fromHistory);
+  if (missingFrom === undefined)
+    return await readObjects(path, options, sharing, (objects) => select(objects, fromHistory));
 
   if (await hasWal(missingFrom, options, sharing)) {
     const point = sinceMs === undefined ? undefined : { timeMs: sinceMs };
     const opening = { ...options, backups: path, history: { since: point } };
-    const result = await withObjects(missingFrom, opening, async (query, source) =>
-      sinceBackup(await fromHistory(query, source), query.objects.state),
+    const result = await readObjects(missingFrom, opening, sharing, async (objects) =>
+      sinceBackup(await select(objects, fromHistory), objects.state),
     ).catch(ignoreGap);
     if (result) return result;
   }
@@ -97,10 +96,9 @@ export async function k8sDeleted(
       'usage',
       `${flagText('since')} needs times, and no WAL of ${missingFrom} reaches back to ${path}`,
     );
-  return await withObjects(path, withoutNewer(options), async (query, source) => {
-    const newer = await compareWithNewer(query.objects, { ...options, missingFrom }, sharing);
-    return await readComparison(query, source, { newer, walDir: options.walDir });
-  });
+  return await readCompared(path, { ...options, missingFrom }, sharing, (objects, newer) =>
+    select(objects, (query, source) => readComparison(query, source, { newer, walDir: options.walDir })),
+  );
 }
 
 type Reader = (query: DeletionQuery, source: CommandSource) => Promise<K8sDeletedResult>;
@@ -128,18 +126,22 @@ async function readComparison(
   { newer, walDir }: { newer: Comparison; walDir: string | undefined },
 ): Promise<K8sDeletedResult> {
   const missingFrom = sh`${[option('missing-from', newer.path), formatFlags({ 'wal-dir': walDir })]}`;
+  const isLater = ({ key }: DeletedObject): boolean => newer.laterKeys.has(latin1(Buffer.from(key)));
+  // A container that was created again is of no interest unless it has lost objects.
+  const isListed = (object: DeletedObject): boolean =>
+    !object.existsAgain && !(isLater(object) && isRoutine(object, query.selection));
   const incidents = planIncidents(await listMissing(query, newer), {
     ...source,
     compactRevision: -1,
     missingFrom,
-  });
+  }).filter(({ objects }) => objects.some(isListed));
   return {
     path: query.objects.state.path,
     missingFrom: newer.path,
     continuous: false,
+    laterVersionCount: incidents.flatMap(({ objects }) => objects).filter(isLater).length,
     sinceAt: null,
-    // A container that was created again is of no interest unless it has lost objects.
-    incidents: incidents.filter(({ objects }) => objects.some(({ existsAgain }) => !existsAgain)),
+    incidents,
     compactRevision: null,
     oldestAt: null,
     newestAt: null,
@@ -161,12 +163,7 @@ async function readHistory(
   const after = sinceMs === undefined ? (base?.revision ?? 0) : 0;
   const isListed = (object: DeletedObject): boolean =>
     findLatestTime(object, clock) >= (sinceMs ?? 0) &&
-    !(
-      options.missingFrom !== undefined &&
-      object.generated &&
-      !selection.isNarrowed &&
-      !selection.namesResource(object.resource)
-    );
+    !(options.missingFrom !== undefined && isRoutine(object, selection));
   const later = found.filter(({ endRevision }) => (endRevision ?? Infinity) > after);
   const incidents = planIncidents(later, source).filter((incident) => incident.objects.some(isListed));
   const oldestMs = findTimeAfter(compactRevision, clock);
@@ -176,6 +173,7 @@ async function readHistory(
     path,
     missingFrom: null,
     continuous: false,
+    laterVersionCount: 0,
     sinceAt: toTimeText(sinceMs),
     incidents,
     compactRevision: compactRevision < 0 ? null : compactRevision,
@@ -190,6 +188,10 @@ async function readHistory(
       : [],
   };
 }
+
+/** Returns whether the cluster creates and deletes such objects by itself, and the selection does not ask for them. */
+const isRoutine = ({ generated, resource }: DeletedObject, selection: Selection): boolean =>
+  generated && !selection.isNarrowed && !selection.namesResource(resource);
 
 function findTimeAfter(revision: number, clock: readonly DatedRevision[]): number | undefined {
   return clock[partitionPoint(clock, (dated) => dated.revision <= revision)]?.timeMs;

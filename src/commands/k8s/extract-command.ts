@@ -49,6 +49,7 @@ export const k8sExtractCommand = defineOperation({
   detail: [
     SELECTION_HELP,
     'The directory appears only when all its files are written. The CRDs and the retained PersistentVolumes that the objects need go into subfolders. Other cluster-wide objects that refer to them are named.',
+    'If --missing-from names the directory of a member, each object has its last version from that WAL, also if it was created after the backup. --rev and --until keep the objects as they were at that point.',
     'With --apply-ready, manifests keep only the fields needed to create the object, objects that the cluster generates are skipped, and the commands for kubectl are printed. The last one gives the fields back to their managers, such as Helm.',
     'Exits with 3 if an object cannot be read in full, such as an encrypted Secret without --encryption-config; the other manifests are still written. Exits with 1 if there is nothing to write.',
   ],
@@ -92,6 +93,7 @@ export const k8sExtract = k8sExtractCommand.call;
 function extractText(result: K8sExtractResult, { flags }: CommandCall<typeof FLAGS>): string {
   const { verdict, output, revision, fileCount, leftOut, unreadable, definitions, keptVolumes, referrers } =
     result;
+  const { laterVersionCount } = result;
   const { deleted: isOnlyDeleted, 'missing-from': missingFrom } = flags;
   const written =
     fileCount === 0 ? 'no manifests' : `${plural(fileCount, 'manifest')} in ${escapeControls(output)}`;
@@ -99,6 +101,11 @@ function extractText(result: K8sExtractResult, { flags }: CommandCall<typeof FLA
     missingFrom === undefined ? '' : `, of the objects that ${escapeControls(missingFrom)} lacks`;
   const point = `${isOnlyDeleted ? 'deleted after' : 'as of'} revision ${revision}`;
   let text = `${verdict === 'partial' ? 'PARTIAL: ' : ''}${written}, ${point}${filter}\n`;
+  if (laterVersionCount > 0)
+    text += labeledLine(
+      'newer',
+      `${plural(laterVersionCount, 'manifest')}, as last written after that revision`,
+    );
   for (const { key, reason } of unreadable) text += labeledLine('unreadable', `${key}: ${reason}`);
   for (const { reason, objectCount, firstKey } of leftOut)
     text += labeledLine('left out', `${nameFirst(firstKey, objectCount)}: ${reason}`);

@@ -1,4 +1,5 @@
 /** `k8s extract`: writes objects to a new directory, one manifest file per object. */
+import { latin1 } from '../../base/bytes/order.ts';
 import { type StagedDirectory, stageDirectory } from '../../base/fs/staging.ts';
 import { argument, sh, type ShellText } from '../../base/text/shell.ts';
 import type { Context } from '../../context.ts';
@@ -13,10 +14,10 @@ import { readCatalog } from './catalog.ts';
 import { type DeletedKey, findDeletedKeys } from './deleted-keys.ts';
 import { readObjects } from './input.ts';
 import { type LeftOut, ManifestWriter } from './manifest-writer.ts';
-import { compareWithNewer, type MissingOptions, withoutNewer } from './missing-keys.ts';
+import { type Comparison, type MissingOptions, readCompared } from './missing-keys.ts';
 import type { KubeObjects, StoredObject } from '../../inspect/kube/objects.ts';
 import { findReferrers } from './referrers.ts';
-import { decodingFlags, Selection, type SelectionOptions } from './selection.ts';
+import { decodingFlags, formatFlags, Selection, type SelectionOptions } from './selection.ts';
 import type { Unreadable } from '../../inspect/kube/unreadable.ts';
 import { step } from '../../base/text/step.ts';
 import { readLaterVolumes } from './volumes.ts';
@@ -44,6 +45,8 @@ export interface K8sExtractResult extends Warned {
   revision: number;
   /** Number of manifests, with the prerequisites. */
   fileCount: number;
+  /** Number of manifests that are newer than `revision`, because the member in `missingFrom` had a later version. */
+  laterVersionCount: number;
   /** Objects that were skipped on purpose, because they should not be applied. */
   leftOut: readonly LeftOut[];
   /** Objects that were needed but could not be read in full. */
@@ -84,15 +87,19 @@ export async function k8sExtract(
     });
   assertAbsentOrEmpty(options.output);
   using staged = stageDirectory(context.disk, options.output);
-  const result = await readObjects(path, withoutNewer(options), context, (objects) =>
-    writeManifests({ objects, selection, staged, options }, context),
-  );
+  const { missingFrom } = options;
+  const write = (objects: KubeObjects, newer?: Comparison): Promise<K8sExtractResult> =>
+    writeManifests({ objects, newer, selection, staged, options }, context);
+  const result = await (missingFrom === undefined
+    ? readObjects(path, options, context, write)
+    : readCompared(path, { ...options, missingFrom }, context, write));
   if (result.fileCount > 0) staged.commit();
   return result;
 }
 
 interface Extraction {
   objects: KubeObjects;
+  newer: Comparison | undefined;
   selection: Selection;
   staged: StagedDirectory;
   options: K8sExtractOptions;
@@ -101,15 +108,11 @@ interface Extraction {
 type GoneKeys = ReadonlyMap<string, DeletedKey>;
 
 async function writeManifests(job: Extraction, context: Context): Promise<K8sExtractResult> {
-  const { objects, selection, staged, options } = job;
+  const { objects, newer, selection, staged, options } = job;
   const { state } = objects;
-  const { output, missingFrom, applyReady: isApplyReady = false } = options;
+  const { output, applyReady: isApplyReady = false } = options;
   selection.resolve(objects, await readCatalog(objects));
   await objects.checkFile();
-  const newer =
-    missingFrom === undefined
-      ? undefined
-      : await compareWithNewer(objects, { ...options, missingFrom }, context);
   const gone = options.deleted ? await findDeletedKeys(state, objects.pacer) : newer?.keys;
   const laterVolumes = newer?.volumes ?? (await readLaterVolumes(objects));
   const writer = new ManifestWriter(objects, staged, {
@@ -135,6 +138,8 @@ async function writeManifests(job: Extraction, context: Context): Promise<K8sExt
     verdict: isPartial ? 'partial' : written.size > 0 ? 'complete' : 'empty',
     revision: state.revision,
     ...manifests,
+    laterVersionCount: [...written.keys()].filter((key) => newer?.laterKeys.has(latin1(Buffer.from(key))))
+      .length,
     helmObjectCount: writer.helmObjectCount,
     leftOut: [...leftOut.values()],
     unreadable: [...unreadable.values()],
@@ -191,13 +196,14 @@ function* listGone(objects: KubeObjects, gone: GoneKeys): Generator<StoredObject
 }
 
 function extractReferrers(
-  { objects: { state }, options }: Extraction,
+  { objects: { state }, newer, options }: Extraction,
   referrers: readonly string[],
 ): ShellText {
   const words = [
     sh`${argument(state.path)}${state.inputFlags}`,
     argument(referrers.join(',')),
     state.revision < state.newestRevision ? sh`--rev ${state.revision}` : [],
+    newer?.laterKeys.size ? formatFlags({ 'missing-from': newer.path, 'wal-dir': options.walDir }) : [],
     decodingFlags(options),
     options.applyReady ? sh`--apply-ready` : [],
   ];

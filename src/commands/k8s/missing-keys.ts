@@ -1,11 +1,16 @@
 /** Compares two inputs: finds the objects that the older one has and the newer one lacks. */
+import { isThere } from '../../base/fs/directory.ts';
 import type { Context } from '../../context.ts';
 import { qualifiedName } from '../../format/kube/resources.ts';
 import type { JsonObject } from '../../format/proto/json-ids.ts';
 import { deleteRequestTime } from '../../recovery/evidence/deletion.ts';
 import { DEFINITIONS_FOLDER } from './catalog.ts';
 import type { DeletedKey } from './deleted-keys.ts';
-import type { KubeObjects, StoredObject } from '../../inspect/kube/objects.ts';
+import { inputDisplayName, sharingInputs } from '../../input/input.ts';
+import { type KubeObjects, listKubeObjects, type StoredObject } from '../../inspect/kube/objects.ts';
+import { readSource, type OpenedSource } from '../../state/state.ts';
+import { type RevisionOptions, toStateOptions } from '../../ui/state-options.ts';
+import { readLastVersions, withVersions } from './last-versions.ts';
 import { type KubeOptions, readObjects } from './input.ts';
 
 export const NAMESPACES_FOLDER = 'namespaces/';
@@ -25,6 +30,8 @@ export interface Comparison {
   isDamaged: boolean;
   /** The missing keys of the older input, in `latin1`. Memory grows with their number. */
   keys: Map<string, DeletedKey & { isTerminating: boolean }>;
+  /** Those of them whose value is from the member, because it was written after the older input. */
+  laterKeys: ReadonlySet<string>;
   /** The volumes of the newer input, by name. */
   volumes: Map<string, JsonObject | undefined>;
 }
@@ -33,55 +40,98 @@ export interface Comparison {
 export const isContainer = ({ kind }: { kind?: string }): boolean =>
   kind === 'Namespace' || kind === 'CustomResourceDefinition';
 
-/** Returns the options for the older input. */
-export function withoutNewer<Options extends MissingOptions>(options: Options): Options {
-  return options.missingFrom === undefined ? options : { ...options, walDir: undefined };
-}
+type ComparedReader<T> = (older: KubeObjects, newer: Comparison) => Promise<T>;
 
 /**
- * Opens the newer input, and compares the keys. A terminating container counts as missing, and so do its objects. One
- * that was created again is marked.
+ * Opens both inputs, and passes them to `read`. If a member is compared with a backup as a whole, the missing objects have their
+ * last versions, and include those that were created after the backup. Throws `agreement.cluster` for two histories then.
  */
-export async function compareWithNewer(
-  older: KubeObjects,
-  {
-    missingFrom,
-    registryPrefix,
-    encryptionConfig,
-    walDir,
-    onFinding,
-  }: MissingOptions & { missingFrom: string },
+export async function readCompared<T>(
+  path: string,
+  options: MissingOptions & RevisionOptions & { missingFrom: string },
   context: Context,
-): Promise<Comparison> {
-  const { includedKeys } = older.state;
-  const options = { registryPrefix, encryptionConfig, includedKeys, walDir, onFinding };
-  return await readObjects(missingFrom, options, context, async (newer) => {
-    const { path, revision } = newer.state;
-    if (revision < older.state.revision)
-      context.notice?.(
-        `${path} is at revision ${revision}, before ${older.state.path} at ${older.state.revision}: check the order of the inputs`,
-      );
-    await newer.checkFile();
-    const keys: Comparison['keys'] = new Map();
-    const terminating = listTerminating(newer);
-    const candidates = newer.live();
-    let candidate = candidates.next().value;
-    for (const stored of older.live()) {
-      if (older.pacer.isDue()) await older.pacer.yieldIfDue();
-      const wanted = older.path(stored);
-      while (candidate && newer.path(candidate) < wanted) candidate = candidates.next().value;
-      const twin = candidate && newer.path(candidate) === wanted ? candidate : undefined;
-      const isTerminating =
-        twin !== undefined && listContainers(older, stored).some((path) => terminating.has(path));
-      const existsAgain = twin !== undefined && !isTerminating && isRecreatedContainer(stored, twin);
-      if (!twin || isTerminating || existsAgain) keys.set(stored.entry.key, { existsAgain, isTerminating });
-    }
-    const volumes: Comparison['volumes'] = new Map();
-    for (const stored of newer.live(VOLUMES_FOLDER))
-      volumes.set(stored.place.name, newer.decode(stored).object);
-    const isDamaged = newer.state.isPartial || newer.state.firstDamage() !== undefined;
-    return { path, revision, isDamaged, keys, volumes };
+  read: ComparedReader<T>,
+): Promise<T> {
+  const { missingFrom, registryPrefix, encryptionConfig, walDir, onFinding } = options;
+  await using sharing = sharingInputs(context);
+  return await readObjects(path, { ...options, walDir: undefined }, sharing, async (older) => {
+    const { includedKeys, pointRevision, input } = older.state;
+    const opening = { ...toStateOptions({ encryptionConfig, walDir, onFinding }, sharing), includedKeys };
+    return await readSource(missingFrom, opening, sharing, async (source) => {
+      const compare = async (newer: KubeObjects): Promise<T> => {
+        await newer.checkFile();
+        const isBackup = input.walDir === undefined && pointRevision === undefined;
+        const operand = older.state.path === inputDisplayName(path) ? path : older.state.path;
+        const versions = isBackup
+          ? await findLastVersions(source, { older, newer, operand, encryptionConfig })
+          : new Map<string, Uint8Array>();
+        const finish = async (objects: KubeObjects): Promise<T> =>
+          await read(objects, await compareKeys({ older: objects, newer, versions }, sharing));
+        if (versions.size === 0) return await finish(older);
+        const prefix = { registryPrefix: older.registryPrefix };
+        return await listKubeObjects(withVersions(older.state, versions), prefix, sharing, finish);
+      };
+      return await listKubeObjects(await source.open(), { registryPrefix }, sharing, compare);
+    });
   });
+}
+
+interface Sides {
+  older: KubeObjects;
+  newer: KubeObjects;
+}
+
+/** Returns no versions unless the newer input is a member that has gone on since the backup. */
+async function findLastVersions(
+  source: OpenedSource,
+  sides: Sides & { operand: string; encryptionConfig: string | undefined },
+): Promise<Map<string, Uint8Array>> {
+  const { older, newer, operand, encryptionConfig } = sides;
+  const { input, revision } = newer.state;
+  if (input.walDir === undefined || !isThere(input.walDir) || revision <= older.state.revision)
+    return new Map();
+  const { openSinceBackup } = await import('../../state/since-backup.ts');
+  using since = await openSinceBackup(source, { path: operand, backup: older.state, member: newer.state });
+  const terminating = listTerminating(newer);
+  const isWanted = (path: string): boolean => {
+    const twin = newer.find(path);
+    if (!twin || listContainers(newer, twin).some((container) => terminating.has(container))) return true;
+    // A claim can only have its volume back if the older input has that.
+    return path.startsWith(VOLUMES_FOLDER) && !older.find(path);
+  };
+  return await readLastVersions(since, { older, revision, isWanted, encryptionConfig });
+}
+
+/** A terminating container counts as missing, and so do its objects. One that was created again is marked. */
+async function compareKeys(
+  { older, newer, versions }: Sides & { versions: ReadonlyMap<string, unknown> },
+  { notice }: Context,
+): Promise<Comparison> {
+  const { path, revision } = newer.state;
+  if (revision < older.state.revision)
+    notice?.(
+      `${path} is at revision ${revision}, before ${older.state.path} at ${older.state.revision}: check the order of the inputs`,
+    );
+  const keys: Comparison['keys'] = new Map();
+  const terminating = listTerminating(newer);
+  const candidates = newer.live();
+  let candidate = candidates.next().value;
+  for (const stored of older.live()) {
+    if (older.pacer.isDue()) await older.pacer.yieldIfDue();
+    const wanted = older.path(stored);
+    while (candidate && newer.path(candidate) < wanted) candidate = candidates.next().value;
+    const twin = candidate && newer.path(candidate) === wanted ? candidate : undefined;
+    const isTerminating =
+      twin !== undefined && listContainers(older, stored).some((path) => terminating.has(path));
+    const existsAgain = twin !== undefined && !isTerminating && isRecreatedContainer(stored, twin);
+    if (!twin || isTerminating || existsAgain) keys.set(stored.entry.key, { existsAgain, isTerminating });
+  }
+  const volumes: Comparison['volumes'] = new Map();
+  for (const stored of newer.live(VOLUMES_FOLDER))
+    volumes.set(stored.place.name, newer.decode(stored).object);
+  const isDamaged = newer.state.isPartial || newer.state.firstDamage() !== undefined;
+  const laterKeys = new Set(versions.keys().filter((key) => keys.has(key)));
+  return { path, revision, isDamaged, keys, laterKeys, volumes };
 }
 
 /** Returns the paths of the containers whose deletion has begun. */
