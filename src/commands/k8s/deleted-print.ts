@@ -40,8 +40,8 @@ export function deletedText(
 function describeAge({ path, missingFrom, laterVersionCount }: K8sDeletedResult): string {
   if (laterVersionCount === 0)
     return `Each object is only as new as ${path}, because no WAL of ${missingFrom} reaches back to it`;
-  const found = `${missingFrom} has the last version of ${plural(laterVersionCount, 'object')}`;
-  return `${found}, but its WAL has a gap after ${path}. An object that was last written in that gap is only as new as the backup, or is not listed`;
+  const found = `The WAL of ${missingFrom} has the last version of ${plural(laterVersionCount, 'object')}`;
+  return `${found}, but has a gap after ${path}. An object that was last written in that gap is only as new as the backup, or is not listed`;
 }
 
 const hasTimes = ({ missingFrom, continuous }: K8sDeletedResult): boolean =>

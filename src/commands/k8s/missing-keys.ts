@@ -1,8 +1,9 @@
 /** Compares two inputs: finds the objects that the older one has and the newer one lacks. */
-import { isThere } from '../../base/fs/directory.ts';
+import { isDirectory } from '../../base/fs/directory.ts';
 import type { Context } from '../../context.ts';
 import { qualifiedName } from '../../format/kube/resources.ts';
 import type { JsonObject } from '../../format/proto/json-ids.ts';
+import { listSegments } from '../../format/wal/reader.ts';
 import { deleteRequestTime } from '../../recovery/evidence/deletion.ts';
 import { DEFINITIONS_FOLDER } from './catalog.ts';
 import type { DeletedKey } from './deleted-keys.ts';
@@ -30,7 +31,7 @@ export interface Comparison {
   isDamaged: boolean;
   /** The missing keys of the older input, in `latin1`. Memory grows with their number. */
   keys: Map<string, DeletedKey & { isTerminating: boolean }>;
-  /** Those of them whose value is from the member, because it was written after the older input. */
+  /** The missing keys with a value that the member has written after the older input. */
   laterKeys: ReadonlySet<string>;
   /** The volumes of the newer input, by name. */
   volumes: Map<string, JsonObject | undefined>;
@@ -87,9 +88,10 @@ async function findLastVersions(
   sides: Sides & { operand: string; encryptionConfig: string | undefined },
 ): Promise<Map<string, Uint8Array>> {
   const { older, newer, operand, encryptionConfig } = sides;
-  const { input, revision } = newer.state;
-  if (input.walDir === undefined || !isThere(input.walDir) || revision <= older.state.revision)
-    return new Map();
+  const { walDir } = newer.state.input;
+  const { revision } = newer.state;
+  const hasWal = walDir !== undefined && isDirectory(walDir) && listSegments(walDir).segments.length > 0;
+  if (!hasWal || revision <= older.state.revision) return new Map();
   const { openSinceBackup } = await import('../../state/since-backup.ts');
   using since = await openSinceBackup(source, { path: operand, backup: older.state, member: newer.state });
   const terminating = listTerminating(newer);
