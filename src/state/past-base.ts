@@ -14,6 +14,7 @@ import type { ResolvedUntil, Until } from '../recovery/evidence/until.ts';
 import { RecoveryInputs } from '../recovery/planner/inputs/inputs.ts';
 import { type HistoryPlan, planHistory } from '../recovery/planner/plan.ts';
 import { AtRevision } from '../store/mvcc/at-revision.ts';
+import { EMPTY_STORE_REVISION } from '../store/mvcc/newest-revision.ts';
 import { Judgement } from './judgement.ts';
 import { describeOutcomes, type MemberRows, openBaseFile } from './member-state.ts';
 import { sampleOverlap } from './overlap.ts';
@@ -84,7 +85,7 @@ export async function tryBase(backup: OpenedInput | undefined, search: Search): 
     return await misses.add('earlier', span);
   if (typeof point === 'string') return await misses.add(point, span);
 
-  const judgement = await judge(planned, backup, search);
+  const judgement = await judge({ ...planned, point }, backup, search);
   if (backup && judgement.losses.some(({ kind }) => kind === 'history'))
     throw await noteRival(backup, span, search);
   const base = backup && { path: backup.name, revision: plan.base.revision };
@@ -133,15 +134,18 @@ async function planLinked(
 
 /** Audits the history against the member. Without a WAL, nothing is joined: the backup alone answers. */
 async function judge(
-  { plan: { base, rows, revision }, span }: Planned,
+  { plan: { base, rows }, span, point }: Planned & { point: ResolvedUntil | undefined },
   backup: OpenedInput | undefined,
   { member, facts, disk }: Search,
 ): Promise<Judgement> {
   if (!member) return new Judgement({ losses: [], keys: [] }, backup!.name);
+  // Without a point, the reader shows the whole history of the backup.
+  const revision = point?.revision ?? Math.max(span.compactRevision, EMPTY_STORE_REVISION);
   const claim: RecoveryClaim = {
-    rows,
     source: backup ? { kind: 'live', path: base.path } : { kind: 'empty' },
-    ...(span.wal ? { keepsHistory: true, keepTail: true } : { until: { revision } }),
+    ...(span.wal
+      ? { rows, keepsHistory: true, keepTail: true }
+      : { rows: new AtRevision(rows, revision), until: { revision } }),
   };
   const audit = await auditResult(claim, [member.input, backup ?? []].flat(), { facts, disk });
   return new Judgement(audit, (backup ?? member.input).name);

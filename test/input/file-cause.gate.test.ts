@@ -5,11 +5,9 @@ import { test, type TestContext } from 'node:test';
 import { gzipSync } from 'node:zlib';
 import { restore, status } from '../../src/index.ts';
 import { plainContext } from '../../src/context.ts';
-import { snapshotStatus } from '../../src/commands/status/status.ts';
 import { verifySnapshot } from '../../src/check/verify-input.ts';
 import { buildDatabase, put, sealed, text } from '../store/database-builder.ts';
 import { tarOf } from '../support/archives.ts';
-import { recorder } from '../support/migration.ts';
 import { runPrinted } from '../support/printed-command.ts';
 import { scratch } from '../support/scratch.ts';
 import { plantMember } from '../check/directories.ts';
@@ -62,10 +60,8 @@ test('truncated-backup: finds no trailer, even if the size fits one', async (t) 
   }
 });
 
-test('truncated-backup: status warns of an incomplete digest', async (t) => {
-  const { log, lines } = recorder();
-  await snapshotStatus(fileOf(t, BACKUP.subarray(0, -10)), { ...plainContext(), log });
-  assert.match(lines.join(), /a part of its SHA-256/);
+test('truncated-backup: status rejects an incomplete digest', async (t) => {
+  await assert.rejects(status(fileOf(t, BACKUP.subarray(0, -10))), /a part of its SHA-256/);
 });
 
 const EDITED = Buffer.concat([DATABASE, Buffer.alloc(32)]);

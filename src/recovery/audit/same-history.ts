@@ -18,6 +18,8 @@ import { schemaTraitsOf } from '../../store/schema/state.ts';
 import {
   type AuditCase,
   compareState,
+  isIntact,
+  placeTree,
   reportLoss,
   nameKeys,
   type LossOrLimit,
@@ -26,7 +28,7 @@ import {
   type SourceGaps,
 } from './case.ts';
 import type { Scans } from './scans.ts';
-import { isCopy, type ScannedWal } from './scans.ts';
+import { isCopy, type ScannedDatabase, type ScannedWal } from './scans.ts';
 
 /** The relation between the source and one WAL. */
 interface WalRelation {
@@ -71,13 +73,20 @@ export async function* findOwnWals(
   return { ownWals: withSameHistory(continued, scans), absentWrites, uncoveredRevisions };
 }
 
-/** The point of `--until` can lie in a backup that no entry has to follow. Common records do not show when two histories parted. */
-export function* auditUnlinkedSource(
-  { claim, scans: { wals }, ownWals }: AuditCase,
-  { scan }: ProvenSource,
-): Iterable<LossOrLimit> {
-  const [wal] = wals;
+/**
+ * The point of `--until` can lie in a backup that no entry has to follow. Common records do not show when two histories
+ * parted, unless the database of the member still holds that point, and `databases.ts` compares the two.
+ */
+export function* auditUnlinkedSource(audit: AuditCase, { scan }: ProvenSource): Iterable<LossOrLimit> {
+  const { claim, scans, ownWals, result } = audit;
+  const [wal] = scans.wals;
   if (!claim.until || !scan || scan.member || !wal || ownWals.size > 0) return;
+  const holdsPoint = (database: ScannedDatabase): boolean => {
+    const { compactRevision, revision } = placeTree(database.facts.live);
+    return compactRevision <= result.revision && result.revision <= revision;
+  };
+  if (scans.databases.some((database) => database.member && isIntact(database) && holdsPoint(database)))
+    return;
   const member = wal.member?.name ?? wal.name;
   yield reportLoss(
     'unproven',
