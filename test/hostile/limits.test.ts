@@ -7,6 +7,8 @@ import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { test, type TestContext } from 'node:test';
 import { gzipSync } from 'node:zlib';
+import { MemorySource } from '../../src/base/fs/source.ts';
+import { encodeMetaPage, readMetas } from '../../src/format/bolt/meta.ts';
 import { encodeIndex } from '../../src/store/schema/rows.ts';
 import { buildDatabase, type Pair, put, sealed } from '../store/database-builder.ts';
 import { tarEntry, tarOf, zipOf } from '../support/archives.ts';
@@ -23,6 +25,9 @@ const HEAP_MIB_MAX = 400;
 /** It covers buffers, which lie outside of the heap. */
 const DATA_KIB_MAX = 1 << 20;
 const OUTPUT_BYTES_MAX = 16 << 20;
+
+/** A tmpfs has no room for twice as much. */
+const HUGE_SIZE = 2 ** 38;
 
 const BACKUP = readFixture('snap/snap-3.6.db');
 const WIDGET_KEY = 'example.com/widgets/a/w';
@@ -155,13 +160,17 @@ const LIMITS: Record<string, Case> = {
     write: versions('x', (version) => repeated(40_000, (index) => `line ${index} of ${version}\n`)),
     runs: { [DIFF]: /~ "line 0 of 1.* → "line 0 of 2/ },
   },
-  'database of a running member that is read through a copy': {
+  'database of a running member': {
     write(directory) {
-      writeFileSync(join(directory, 'db'), BACKUP.subarray(0, -32));
-      truncateSync(join(directory, 'db'), 2 ** 30 + 4096);
+      const database = Buffer.from(BACKUP.subarray(0, -32));
+      const { live } = readMetas(new MemorySource(database));
+      const highWaterMark = HUGE_SIZE / live.pageSize;
+      database.set(encodeMetaPage({ ...live, highWaterMark }), live.page * live.pageSize);
+      writeFileSync(join(directory, 'db'), database);
+      truncateSync(join(directory, 'db'), HUGE_SIZE);
     },
     // A copy would exceed this limit on the size of a file.
-    launcher: 'ulimit -f 8 && exec flock db',
+    launcher: 'ulimit -f 8 && TMPDIR=/dev/shm exec flock db',
     runs: { 'kv ls db -w json': /"name":"key1"/ },
   },
   'rows of a bucket other than `key` and `lease`': {

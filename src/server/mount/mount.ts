@@ -64,7 +64,7 @@ export interface Mountable {
   revision: number | undefined;
 }
 
-/** Checks the whole input. Throws `CorruptError` if it is damaged, and `lock.held` if etcd is running on it. */
+/** Checks the whole input. Throws `CorruptError` if it is damaged, and `lock.held` for the file of a running etcd. */
 export async function openMountable(
   { target, config }: MountOptions,
   { log, disk, signal }: ServerContext,
@@ -79,9 +79,8 @@ export async function openMountable(
   const held = new DisposableStack();
   held.use(input);
   try {
-    // An earlier point does not depend on the last writes, so the member may run.
-    const mayRun = backups !== undefined && input.files.walDir !== undefined;
-    const stopped = mayRun ? await openStopped(input, held) : input;
+    const stopped = input.files.walDir === undefined ? input : await openStopped(input, held);
+    if (stopped !== input) notice(`etcd is running on ${input.name}, so a copy is served`);
     assertStopped(stopped);
     input.assertSound();
     const warn = ({ message, code }: Finding): void =>

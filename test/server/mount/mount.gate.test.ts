@@ -185,17 +185,18 @@ test('rejects an unavailable revision and names the nearest limit', async (t) =>
   assert.deepEqual(await (await Mounted.at(t, path)).all(), { b: 'v' });
 });
 
-test('rejects a directory locked by etcd and leaves it unchanged', async (t) => {
+test('serves a copy of a running member, rejects its database alone, and changes neither', async (t) => {
   const dataDir = copyFixture(scratch(t), '3.6');
   const lock = await lockExclusive(join(dataDir, 'member', 'snap', 'db'), { timeoutMs: 1 });
   const before = treeOf(dataDir);
   await assert.rejects(
-    Mounted.at(t, dataDir),
+    Mounted.at(t, join(dataDir, 'member', 'snap', 'db')),
     (error) => error instanceof RefusedError && error.code === 'lock.held',
   );
+  const copied = await (await Mounted.at(t, dataDir)).all();
   assert.deepEqual(treeOf(dataDir), before);
   lock.release();
-  assert.ok(await Mounted.at(t, dataDir));
+  assert.deepEqual(copied, await (await Mounted.at(t, dataDir)).all());
 });
 
 test('serves data with authentication enabled unless its users are unreadable', async (t) => {
