@@ -14,13 +14,14 @@ export const REGRESSIONS = TABLE.split('\n')
   .map((line) => line.split(' '))
   .map(([seed, number, digest]) => ({ seed: Number(seed), number: Number(number), digest }));
 
-/** Number of all tries, with the regressions. */
+/** Number of all tries of `recover`, with their regressions. */
 const TOTAL_COUNT = 5000;
 /** Tries of each scenario but the first, which gets the rest. */
 const OTHER_COUNT = 800;
-const FIRST_COUNT = TOTAL_COUNT - REGRESSIONS.length - (SCENARIOS.length - 1) * OTHER_COUNT;
+const REGRESSION_COUNT = REGRESSIONS.filter(({ number }) => number < READERS_START).length;
+const FIRST_COUNT = TOTAL_COUNT - REGRESSION_COUNT - (SCENARIOS.length - 1) * OTHER_COUNT;
 /** The first try of the readers in each tier, and the one after its last, counted from `READERS_START`. */
-const READER_TRIES = { fast: [50, 100] } as const;
+const READER_TRIES = { fast: [0, 32], gate: [32, 260] } as const;
 /** Tries in one test. The runner ends a process that is silent for too long. */
 const BATCH_SIZE = 200;
 
@@ -33,11 +34,12 @@ const EXCUSED: Record<NonNullable<Fault['excuse']>, Partial<Record<number, numbe
     1: [
       44, 152, 242, 318, 472, 536, 542, 594, 624, 651, 706, 793, 894, 1276, 1329, 1935, 1995, 2237, 2254,
       1000027, 1000110, 1000373, 1000455, 1000483, 1000724, 1000731, 2000237, 2000654, 3000052, 3000450,
+      10004052,
     ],
     1102117773: [19680],
     1793044464: [1000037, 1001723],
   },
-  'clean-end': { 21: [2201] },
+  'clean-end': { 1: [10000254], 21: [2201] },
   'like-an-ancestor': {
     1: [1192, 1686, 1689, 2179],
     36: [1052],
@@ -47,7 +49,7 @@ const EXCUSED: Record<NonNullable<Fault['excuse']>, Partial<Record<number, numbe
     1793044464: [14355],
     4270773930: [1789],
   },
-  'without-wal': {},
+  'without-wal': { 1: [10000407] },
 };
 
 /** Asserts that a try kept the promise of its verdict, and its property. With `seed`, also compares its excuses. */

@@ -6,9 +6,9 @@ import { damagedBytes, hasDamage, type Input, isIntact, PAGE_SIZE } from '../fil
 import type { Fault } from '../judge.ts';
 import { ancestorsOf, newestOf, type TrueEntry } from '../state.ts';
 import type { Question } from './question.ts';
-import { holdsAnswer, holdsRevisions, isSound } from './reach.ts';
+import { holdsAnswer, holdsChanges, isSound } from './reach.ts';
 import type { Answer, Reading } from './reading.ts';
-import { entriesAround, entriesAt, renewalAfter, renewalBefore } from './truth.ts';
+import { entriesAround, entriesAt, isOfOneHistory, renewalAfter, renewalBefore } from './truth.ts';
 
 interface Case {
   question: Question;
@@ -24,14 +24,12 @@ export async function judgeReading(reading: Reading, asked: Case): Promise<Fault
   const { question } = asked;
   if (reading.hasChangedInput) return { kind: 'changed-input', detail: 'an input has changed' };
   if (outcome === 'failure' && !(error instanceof ToolError)) return { kind: 'crash', detail: String(error) };
-  if (outcome !== 'exit 0') {
-    const isNeedless = isSound(question) && holdsAnswer(question);
-    return isNeedless
-      ? { kind: 'too-strict', detail: `${outcome}, but the inputs hold the answer` }
-      : undefined;
-  }
-  const entry = rightEntries(asked).find((candidate) => answer!.fits(candidate));
-  return entry ? judgeLength(answer!, entry, question) : await explain(answer!, asked);
+  if (outcome !== 'exit 0' && isSound(question) && holdsAnswer(question))
+    return { kind: 'too-strict', detail: `${outcome}, but the inputs hold the answer` };
+  if (!answer) return undefined;
+  const entry = rightEntries(asked).find((candidate) => answer.fits(candidate));
+  if (entry) return judgeLength(answer, entry, question);
+  return outcome === 'exit 0' ? await explain(answer, asked) : undefined;
 }
 
 /** Returns the newest entry of an input that is committed. A backup of the second cluster has no other. */
@@ -58,7 +56,7 @@ function rightEntries(asked: Case): TrueEntry[] {
   const current = newestOf([...asked.moment.committed].filter((entry) => entry.timeMs <= timeMs));
   const witnesses = folder
     .map(({ backup }) => backup)
-    .filter(({ last }) => ancestorsOf(last).includes(current!));
+    .filter(({ last }) => ancestorsOf(last).includes(current!) || isOfOneHistory(last, subject.last));
   const lineage = ancestorsOf(subject.last);
   const showsOtherHistory = (backup: Input): boolean => {
     const before = renewalBefore(backup.last, timeMs);
@@ -77,9 +75,7 @@ function rightEntries(asked: Case): TrueEntry[] {
 function judgeLength(answer: Answer, entry: TrueEntry, question: Question): Fault | undefined {
   if (question.folderUse !== 'backups' || question.subject.kind !== 'directory' || !isSound(question))
     return undefined;
-  const held = answer
-    .omitted?.(entry)
-    .find(({ revision }) => holdsRevisions(question, revision - 1, revision));
+  const held = answer.omitted?.(entry).find(({ revision }) => holdsChanges(question, revision));
   return held && { kind: 'short-history', detail: `it lacks ${held.key} at revision ${held.revision}` };
 }
 
