@@ -132,13 +132,21 @@ async function planLinked(
   };
 }
 
-/** Audits the history against the member. Without a WAL, nothing is joined: the backup alone answers. */
+/** Audits the history against the member. Without a WAL, the backup alone answers for a point. */
 async function judge(
   { plan: { base, rows }, span, point }: Planned & { point: ResolvedUntil | undefined },
   backup: OpenedInput | undefined,
-  { member, facts, disk }: Search,
+  { member, own, isWanted, facts, disk }: Search,
 ): Promise<Judgement> {
-  if (!member) return new Judgement({ losses: [], keys: [] }, backup!.name);
+  if (!member) {
+    // A part of a history is joined to the input, and only common revisions can show that both have the same one.
+    const isUnproven = isWanted !== undefined && span.revision <= own.compactRevision;
+    const message = `nothing proves that ${backup!.name} is of the history of the input, which has compacted all of it`;
+    return new Judgement(
+      { losses: isUnproven ? [{ kind: 'unproven', message }] : [], keys: [] },
+      backup!.name,
+    );
+  }
   // Without a point, the reader shows the whole history of the backup.
   const revision = point?.revision ?? Math.max(span.compactRevision, EMPTY_STORE_REVISION);
   const claim: RecoveryClaim = {

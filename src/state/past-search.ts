@@ -83,14 +83,20 @@ interface Question {
   skipped: string;
 }
 
-/**
- * Returns the backups that may be from before the point, the newest first, and those after it, the oldest first. Only a
- * name shows that a backup is later, because a copy has a later time than its content.
- */
+export interface PastBackups {
+  /** The oldest first. */
+  all: string[];
+  /** The backups that may be from before the point, the newest first. */
+  likely: string[];
+  /** The backups after it, the oldest first. */
+  later: string[];
+}
+
+/** Only a name shows that a backup is later than the point, because a copy has a later time than its content. */
 export async function listPastBackups(
   { backups, until, clusterId, skipped }: Question,
   context: Context,
-): Promise<Record<'likely' | 'later', string[]>> {
+): Promise<PastBackups> {
   const list = await listBackups(backups, {}, context);
   if (list.error) throw list.error;
   if (list.backups.length === 0) throw noBackupError(list);
@@ -110,6 +116,7 @@ export async function listPastBackups(
     .map(({ path }) => path)
     .filter(isCandidate);
   return {
+    all: paths,
     likely: paths.filter((path) => !isLater(path)).toReversed(),
     later: paths.filter(isLater),
   };

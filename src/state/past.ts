@@ -1,4 +1,6 @@
 /** Finds a point that the input has compacted, by trying its backups in turn. `past-base.ts` tries one. */
+import { basename } from 'node:path';
+import { parseBackupName } from '../backups/name.ts';
 import { isThere } from '../base/fs/directory.ts';
 import { Pacer } from '../base/work/pacer.ts';
 import { ignoreDataError, isDataError } from '../errors.ts';
@@ -9,7 +11,7 @@ import type { RevisionRange } from '../recovery/evidence/ranges.ts';
 import type { Until } from '../recovery/evidence/until.ts';
 import { RecoveryInputs } from '../recovery/planner/inputs/inputs.ts';
 import { type BaseOutcome, type Past, type Search, tryBase } from './past-base.ts';
-import { listPastBackups, Misses, type Span } from './past-search.ts';
+import { listPastBackups, Misses, type PastBackups, type Span } from './past-search.ts';
 
 export interface PastRequest {
   /** A backup, or a folder of backups. */
@@ -36,16 +38,16 @@ export interface PastRequest {
  */
 export async function findPast(input: OpenedInput, request: PastRequest): Promise<Past> {
   using held = new DisposableStack();
-  const { search, likely, later } = await startSearch(input, request, held);
+  const { search, all, likely, later } = await startSearch(input, request, held);
   const { until, isWhole } = request;
   const hasWal = search.member !== undefined;
   const skipped = new Set<string>();
-  let unproven: Past | undefined;
+  const unproven: Past[] = [];
   const take = (outcome: BaseOutcome): BaseOutcome => {
     if (typeof outcome === 'string') return outcome;
     held.use(outcome);
     if (outcome.isProven) return outcome;
-    unproven ??= outcome;
+    unproven.push(outcome);
     return 'later';
   };
   const tryPath = async (path: string, point: Until | undefined): Promise<BaseOutcome> => {
@@ -67,9 +69,17 @@ export async function findPast(input: OpenedInput, request: PastRequest): Promis
     outcome = take((await tryBase(undefined, whole).catch(ignoreDataError)) ?? 'earlier');
   }
   if (typeof outcome !== 'object' && hasWal && isWhole)
-    outcome = await findOldestContinued([...tooNew, ...later], (path) => tryPath(path, undefined));
-  else if (typeof outcome !== 'object' && hasWal && first[0]) outcome = await tryPath(first[0], until);
-  const past = typeof outcome === 'object' ? outcome : unproven;
+    outcome = await findOldestContinued(
+      all.filter((path) => tooNew.includes(path) || later.includes(path)),
+      (path) => tryPath(path, undefined),
+    );
+  // A later backup can hold the point in its own history. One behind a gap in the WAL proves less than the next.
+  for (const path of typeof outcome !== 'object' && hasWal && !isWhole ? later : []) {
+    const countBefore = unproven.length;
+    outcome = await tryPath(path, until);
+    if (unproven.length === countBefore && !skipped.has(path)) break;
+  }
+  const past = typeof outcome === 'object' ? outcome : unproven[0];
   if (!past) throw await search.misses.toError();
   const owned = held.move();
   return { ...past, [Symbol.dispose]: () => owned.dispose() };
@@ -82,16 +92,13 @@ export async function* openBackupsWithin(
   request: Omit<PastRequest, 'until'>,
 ): AsyncGenerator<Past, void> {
   using held = new DisposableStack();
-  const { search, likely, later } = await startSearch(
-    input,
-    { ...request, until: { revision: first - 1 } },
-    held,
-  );
+  const { search, all } = await startSearch(input, { ...request, until: undefined }, held);
   let next = first;
   const isWanted = ({ revision, compactRevision }: Span): boolean =>
     revision >= next && compactRevision <= last;
-  for (const path of [...likely.toReversed(), ...later]) {
+  for (const path of all) {
     if (next > last) return;
+    if ((parseBackupName(basename(path))?.revision ?? Infinity) < next) continue;
     const outcome = await tryBackup(path, { ...search, until: undefined, isWanted }, input);
     if (typeof outcome !== 'object') continue;
     using past = outcome;
@@ -109,7 +116,7 @@ async function startSearch(
   input: OpenedInput,
   request: PastRequest,
   held: DisposableStack,
-): Promise<{ search: Search; likely: string[]; later: string[] }> {
+): Promise<PastBackups & { search: Search }> {
   const { context, files } = input;
   const { signal, progress } = context;
   const pacer = new Pacer({ signal, progress: progress?.('reading the history', { isPreparation: true }) });

@@ -6,7 +6,7 @@ import { formatTime } from '../base/text/time.ts';
 import { Pacer } from '../base/work/pacer.ts';
 import { bracketTime, type DatedRevision, isPrecise } from '../check/kube-clock.ts';
 import type { Context } from '../context.ts';
-import { type Finding, isDataError, RefusedError } from '../errors.ts';
+import { type Finding, isDataError, RefusedError, ToolError } from '../errors.ts';
 import { type ListedBackup, listBackups } from '../input/backup-list.ts';
 import { openInput } from '../input/input.ts';
 import { InputFacts } from '../recovery/evidence/facts.ts';
@@ -64,6 +64,12 @@ async function assertOnlyHistory(own: Span, search: RivalSearch, context: Contex
     });
     if (!write) continue;
     const { before, after, timeMs } = bracket;
+    if (!after && write.isContinuation) {
+      const message = `cannot read ${formatTime(timeMs)}: ${path} ends earlier, and ${backup.path} shows later writes`;
+      throw new ToolError('mvcc.future', message, {
+        hint: `pass ${argument(backups)}, or a current member, as the input`,
+      });
+    }
     const end = after ? ` and before ${formatTime(after.timeMs)}` : '';
     const idle = `${path} has no dated write after ${formatTime(before.timeMs)}${end}`;
     const rival = `${backup.path} has one at ${formatTime(write.timeMs)}`;
@@ -95,7 +101,7 @@ async function findRivalWrite(
   own: Span,
   { bracket: { before, after, timeMs }, pacer }: RivalSearch,
   context: Context,
-): Promise<DatedRevision | undefined> {
+): Promise<{ timeMs: number; isContinuation: boolean } | undefined> {
   using backup = await openInput(path, {}, context);
   using facts = new InputFacts(pacer);
   const { span } = await peekAtBackup(backup, facts);
@@ -108,7 +114,8 @@ async function findRivalWrite(
     revision > own.compactRevision &&
     !isDeepStrictEqual(rowsAt(own.rows, revision), rowsAt(span.rows, revision));
   const nearest = await bracketTime(span.rows, timeMs, pacer);
-  return [nearest.before, nearest.after].find(
+  const write = [nearest.before, nearest.after].find(
     (dated) => dated && isBetween(dated) && (isContradicted || isAbsent(dated)),
   );
+  return write && { timeMs: write.timeMs, isContinuation: !isContradicted && write.revision > own.revision };
 }

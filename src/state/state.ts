@@ -9,6 +9,8 @@ import type { Source } from '../base/fs/source.ts';
 import { option, sh, type ShellText } from '../base/text/shell.ts';
 import { Pacer } from '../base/work/pacer.ts';
 import { withVerify } from '../check/advice.ts';
+import { NO_KEYS } from '../check/agreement/subject.ts';
+import { UnsealedCheck } from '../check/unsealed-check.ts';
 import {
   CorruptError,
   type ErrorCode,
@@ -261,6 +263,8 @@ async function readOpenedSource<T>(
   using opened = member ?? withoutWal(copy ?? openDatabase(files.database));
   // The planner has checked the SHA-256 of a member's database.
   using digest = options.isVerified || member ? undefined : new DigestCheck(opened.database);
+  const showsKeys = digest !== undefined && !isLive && !isWalIgnored && options.shown !== NO_KEYS;
+  using unsealed = showsKeys ? new UnsealedCheck(opened.database) : undefined;
   using pasts = disposableList<Past>();
   const states: State[] = [];
   const assertSourcesUnchanged = (): void => {
@@ -271,6 +275,8 @@ async function readOpenedSource<T>(
       assertSourcesUnchanged();
       findings.add(finding);
     }, context.signal);
+    // Other damage has its own finding.
+    if (!findings.first) await unsealed?.report(findings.add, context.signal);
     for (const { shown } of states) await shown.reportAll();
   };
   const settle = (): void => {

@@ -61,7 +61,7 @@ export class DigestCheck implements Disposable {
 }
 
 /** A result that is already there wins over an abort. */
-async function waitUnlessAborted<T>(result: Promise<T>, signal: AbortSignal | undefined): Promise<T> {
+export async function waitUnlessAborted<T>(result: Promise<T>, signal: AbortSignal | undefined): Promise<T> {
   if (!signal) return await result;
   const waiting = new AbortController();
   const aborted = signal.aborted ? Promise.resolve() : once(signal, 'abort', { signal: waiting.signal });

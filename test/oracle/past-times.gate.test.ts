@@ -51,7 +51,7 @@ test('reads times between backups, and says where the WAL ends', { skip: skipRea
     renameSync(output, path);
     return path;
   };
-  // A common record proves that a backup is of this history.
+  // The backups of a folder need a common record.
   await client.call('Put', { key: Buffer.from('lasting') });
   await addRound('zeroth', 0);
   const oldest = await addBackup(6);
@@ -133,13 +133,12 @@ test('reads times between backups, and says where the WAL ends', { skip: skipRea
     await addBackup(56);
     assert.match((await getAt(folder, 52)).stdout, /^clock .*\nfifth .*\n$/m);
     for (const [minute, reason] of [
-      [32, /no backup in \S+ holds it; the nearest/],
-      [59, /the newest backup in \S+ ends at revision \d+ \(about 2026-03-02T09:55:00Z\)/],
+      [32, /no backup in \S+ holds it; the nearest[^]*a member as the input, with --backups/],
+      [59, /the backup ends earlier, at revision \d+ \(about 2026-03-02T09:56:00/],
     ] as const) {
       const { exitCode, stdout, stderr } = await getAt(folder, minute);
       assert.deepEqual([exitCode, stdout], [1, '']);
       assert.match(stderr, reason);
-      assert.match(stderr, /pass the data directory of a member as the input, with --backups/);
     }
   });
 

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { cpSync, rmSync } from 'node:fs';
 import { test, type TestContext } from 'node:test';
 import { grant, put, remove } from '../store/apply/state-machine.ts';
-import { MEMBER, sealed } from '../store/database-builder.ts';
+import { buildDatabase, MEMBER, put as record, sealed } from '../store/database-builder.ts';
 import { DATABASE, Folder, PAGE, replacing } from '../support/promises.ts';
 import { type Request, SimulatedMember } from '../support/simulated-member.ts';
 import { ENTRY_TYPE, confChange } from '../../src/format/proto/raftpb.ts';
@@ -91,6 +91,13 @@ test('a backup that is cut inside its SHA-256 is damage for every reader', async
   folder.change('backup.db', (bytes) => bytes.subarray(0, -10));
   for (const command of ['kv ls', 'kv events', 'hashkv', 'du', 'status', 'member ls'])
     assert.match((await folder.run(`${command} backup.db`, 3)).stderr, /SHA-256/, command);
+});
+
+test('a file without a SHA-256 that lacks a revision is damage', async (t) => {
+  const folder = new Folder(t);
+  folder.write('stale.db', buildDatabase({ records: [record(2, 'a'), record(4, 'b')] }));
+  for (const line of ['kv get stale.db a', 'kv history stale.db a', 'hashkv stale.db'])
+    assert.match((await folder.run(line, 3)).stderr, /revision 3 is missing/, line);
 });
 
 test('the result of a partial recovery is in doubt', async (t) => {

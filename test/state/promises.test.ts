@@ -193,7 +193,7 @@ test('the history names its gaps, and is in doubt if the WAL does not lead to a 
   assert.deepEqual(events.revisions, [...range(2, 6), ...range(11, 16), ...range(21, LAST_REVISION)]);
   assert.deepEqual(events.gaps, ['7-10', '17-20']);
   await listRevisions(folder, 'kv events m --backups b --from-rev 21');
-  const { items, gaps } = await listRevisions(folder, 'kv history last.db k1 --backups b');
+  const { items, gaps } = await listRevisions(folder, 'kv history last.db k1 --backups b', 3);
   assert.deepEqual(gaps, ['7-10', '17-20', '27-30']);
   assert.deepEqual(
     items.flatMap(({ revision, compactedVersionCount }) => (compactedVersionCount ? revision : [])),
@@ -288,6 +288,7 @@ test('tries the backups up to a point from the newest, and the later ones from t
   const question = { backups: folder.path('b'), clusterId: CLUSTER_ID, skipped: toPath(2) };
   for (const until of [{ revision: 6 }, { timeMs: Date.UTC(2020, 0, 6) }])
     assert.deepEqual(await listPastBackups({ ...question, until }, plainContext()), {
+      all: [4, 6, 8, 10].map(toPath),
       likely: [6, 4].map(toPath),
       later: [8, 10].map(toPath),
     });

@@ -3,7 +3,7 @@ import { randomUUID } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { ShownKey } from '../../../src/inspect/keys/shown-key.ts';
-import { buildDatabase, compactedAt, leaseRow, type Pair } from '../../store/database-builder.ts';
+import { buildDatabase, compactedAt, leaseRow, type Pair, sealed } from '../../store/database-builder.ts';
 import type { TwinStore } from '../../store/twin-store.ts';
 
 /** Writes the store to a file in `folder` and returns its path. */
@@ -16,7 +16,7 @@ export function writeStore(twins: TwinStore, folder: string): string {
     ...(finished === undefined ? {} : { finished }),
   };
   const buckets = { meta: compactedAt(marks), lease: [leaseRow(7n), leaseRow(8n)] };
-  writeFileSync(path, buildDatabase({ records, buckets }));
+  writeFileSync(path, sealed(buildDatabase({ records, buckets })));
   return path;
 }
 

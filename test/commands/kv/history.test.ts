@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { after, describe, test } from 'node:test';
 import { plainContext } from '../../../src/context.ts';
 import { type HistoryEvent, kvHistory, type KvHistoryOptions } from '../../../src/commands/kv/history.ts';
-import { buildDatabase, bump, compactedAt, deletion, put } from '../../store/database-builder.ts';
+import { buildDatabase, bump, compactedAt, deletion, put, sealed } from '../../store/database-builder.ts';
 import { readFixture } from '../../support/fixtures.ts';
 import { kubernetesDatabase } from '../../support/kubernetes.ts';
 import { scratch } from '../../support/scratch.ts';
@@ -59,7 +59,7 @@ describe('a small history', () => {
     put(12, 'a', { createRevision: 10, version: 2, value: 'newer' }),
   ];
   const marks = { scheduled: 7, finished: 7 };
-  writeFileSync(path, buildDatabase({ records, buckets: { meta: compactedAt(marks) } }));
+  writeFileSync(path, sealed(buildDatabase({ records, buckets: { meta: compactedAt(marks) } })));
   const a = { key: 'a' };
 
   test('lists the versions of one key and counts the compacted ones', async () => {
@@ -103,7 +103,10 @@ describe('a small history', () => {
     const versions = [2, 3, 5].map((main, index) =>
       put(main, 'long', { createRevision: 2, version: index + 1, value: buildValue(main), lease: 9n }),
     );
-    writeFileSync(long, buildDatabase({ records: [...versions, put(4, 'other', { value: buildValue(4) })] }));
+    writeFileSync(
+      long,
+      sealed(buildDatabase({ records: [...versions, put(4, 'other', { value: buildValue(4) })] })),
+    );
     const events = await listEvents(long, { diff: true });
     assert.deepEqual(
       events.map((event) => event.operation !== 'delete' && event.values),
@@ -119,7 +122,7 @@ describe('a small history', () => {
   test('does not count the versions of an unfinished compaction', async () => {
     const unfinished = join(folder, 'unfinished.db');
     const meta = compactedAt({ scheduled: 9, finished: 5 });
-    writeFileSync(unfinished, buildDatabase({ records, buckets: { meta } }));
+    writeFileSync(unfinished, sealed(buildDatabase({ records, buckets: { meta } })));
     const [first] = await listEvents(unfinished, a);
     assert.ok(first?.operation === 'update' && first.compactedVersionCount === 0);
   });
