@@ -1,7 +1,7 @@
 /** Decides whether sound inputs of one history hold the answer to a question, so that a reader must give it. */
 import { type Input, isIntact } from '../files.ts';
 import { ancestorsOf, type TrueEntry } from '../state.ts';
-import type { Question, Stored } from './question.ts';
+import type { Question } from './question.ts';
 import { isOfOneHistory, renewalAfter, renewalBefore } from './truth.ts';
 
 export function isSound({ subject, folder }: Question): boolean {
@@ -50,11 +50,17 @@ export function holdsChanges(question: Question, revision: number): boolean {
   );
 }
 
+/** Returns false if a gap lies between a backup and the subject. A history shows such a backup, but nothing proves it. */
+function isTied({ last: { state } }: Input, question: Question): boolean {
+  const { kind, last } = question.subject;
+  if (kind === 'directory') return holdsRevisions(question, state.compactRevision);
+  return state.revision > last.state.compactRevision;
+}
+
 export function holdsAnswer(question: Question): boolean {
-  const { reader, subject, revision, timeMs, folder } = question;
-  // A history also shows the backups before a gap in the WAL, which nothing ties to the member.
-  const isTied = ({ backup }: Stored): boolean => holdsRevisions(question, backup.last.state.compactRevision);
-  if (reader === 'history' && subject.kind === 'directory' && !folder.every(isTied)) return false;
+  const { reader, subject, revision, timeMs, folder, folderUse } = question;
+  const showsBackups = reader === 'history' && folderUse === 'backups';
+  if (showsBackups && !folder.every(({ backup }) => isTied(backup, question))) return false;
   if (revision !== undefined) return holdsRevisions(question, revision);
   return timeMs === undefined ? isEndKnown(subject) : holdsTime(question, timeMs);
 }
