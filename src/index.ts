@@ -49,6 +49,7 @@ export { kvRestore } from './commands/kv-restore/command.ts';
 export type { KvRestoreOptions, KvRestorePreview, KvRestoreResult } from './commands/kv-restore/types.ts';
 export { memberInstall } from './commands/member/install-command.ts';
 export { memberReplace } from './commands/member/replace-command.ts';
+export { memberRestore } from './commands/member/restore-command.ts';
 export { memberStart } from './commands/member/start-command.ts';
 export { memberStop } from './commands/member/stop-command.ts';
 export type {
@@ -58,6 +59,9 @@ export type {
   MemberReplaceOptions,
   MemberReplacePlan,
   MemberReplaceResult,
+  MemberRestoreOptions,
+  MemberRestorePlan,
+  MemberRestoreResult,
   MemberStartOptions,
   MemberStartResult,
   MemberStep,

@@ -24,7 +24,7 @@ export async function findLaterWrites(
   pacer: Pacer,
 ): Promise<LaterWrites | undefined> {
   const summary = readMemberSummary(paths);
-  const examined = await examine(paths.walDir, pacer);
+  const examined = await examineWal(paths.walDir, pacer);
   const { clusterId = summary.clusterId, nodeId = summary.memberId } = examined?.wal.reader.metadata ?? {};
   const isSame = isSameHistory({ ...summary, clusterId, memberId: nodeId }, source);
   if (isSame === false) return undefined;
@@ -45,7 +45,8 @@ export async function findLaterWrites(
   return { count, isIncomplete: hasGap || endLoss !== undefined };
 }
 
-async function examine(walDir: string, pacer: Pacer): Promise<WalReading | undefined> {
+/** Returns undefined if there is no readable segment. */
+export async function examineWal(walDir: string, pacer: Pacer): Promise<WalReading | undefined> {
   try {
     const { segments } = isDirectory(walDir) ? listSegments(walDir) : { segments: [] };
     return segments.length > 0 ? await readWal(segments, 'salvage', pacer) : undefined;

@@ -5,7 +5,7 @@ import { proseWidth, wrapped } from '../ui/print/text.ts';
 export const OVERVIEW = `etcdkit <command> [flags]
 
 Recover      doctor, runbook   Explain why etcd is down and what to type next, or print a runbook
-             member            Stop, start or replace this host's member, or install a restore
+             member            Restore, replace, stop or start this host's member
              restore           Restore a backup (snapshot) to the data directories of a new cluster
              recover           Write a sound backup from damaged files, WALs and older backups
              backup, save      Store, list and prune dated backups, or save a single snapshot

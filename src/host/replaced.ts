@@ -1,5 +1,6 @@
 /** The record of the clusters that a restore has replaced on this host. Ids are in hex. */
 import { basename } from 'node:path';
+import { option, sh, type ShellText } from '../base/text/shell.ts';
 import { assertReadableVersion, parseStored, readMarker } from '../format/stored-version.ts';
 import { type Host, stopRecordPath } from './host.ts';
 
@@ -11,10 +12,23 @@ export interface ReplacedCluster {
   peerUrls: string[];
 }
 
+/** An old member that is to join the cluster of `member restore`. */
+export interface AwaitedMember {
+  name: string;
+  peerUrls: string[];
+  isLearner: boolean;
+  receipt: string;
+  /** Whether its own data may not name the restored host. */
+  needsPeer: boolean;
+}
+
 export interface ReplacedRecord {
   /** The restored cluster. The record is void while this host has other data. */
   clusterId: string;
   replaced: ReplacedCluster[];
+  /** The backup of `member restore`, or an empty text for a rescue. */
+  source?: string | undefined;
+  awaited?: AwaitedMember[];
 }
 
 /** The host must have a service. */
@@ -22,15 +36,58 @@ export function replacedRecordPath({ root, service }: Host): string {
   return root.resolve(`/var/lib/etcdkit/replaced/${basename(stopRecordPath(root, service!.control))}`);
 }
 
-/** Returns the clusters that one of `clusterIds` has replaced. A damaged record has none. Throws `format.newer`. */
-export function readReplaced(host: Host, clusterIds: ReadonlyArray<string | undefined>): ReplacedCluster[] {
-  if (!host.service) return [];
+/** Returns undefined if the record is damaged, or of none of `clusterIds`. Throws `format.newer`. */
+function readRecord(host: Host, clusterIds: ReadonlyArray<string | undefined>): ReplacedRecord | undefined {
+  if (!host.service) return undefined;
   const path = replacedRecordPath(host);
   const record = parseStored(host.root.read(path) ?? '') as Partial<ReplacedRecord> | null | undefined;
   assertReadableVersion(readMarker(record), { known: VERSION, file: path, what: 'the replaced clusters' });
-  if (!Array.isArray(record?.replaced) || !clusterIds.includes(record.clusterId ?? '')) return [];
-  return record.replaced.filter(
+  const isValid = Array.isArray(record?.replaced) && clusterIds.includes(record.clusterId ?? '');
+  return isValid ? (record as ReplacedRecord) : undefined;
+}
+
+/** Returns the clusters that one of `clusterIds` has replaced. Throws `format.newer`. */
+export function readReplaced(host: Host, clusterIds: ReadonlyArray<string | undefined>): ReplacedCluster[] {
+  return (readRecord(host, clusterIds)?.replaced ?? []).filter(
     (cluster: Partial<ReplacedCluster> | null) =>
       typeof cluster?.clusterId === 'string' && Array.isArray(cluster.peerUrls),
   );
+}
+
+/** Returns undefined unless `member restore` has made that cluster on this host. Throws `format.newer`. */
+export function readRestoreRecord(
+  host: Host,
+  clusterId: string | undefined,
+): Pick<ReplacedRecord, 'source' | 'awaited'> | undefined {
+  const { source, awaited } = readRecord(host, [clusterId]) ?? {};
+  const isMember = (member: Partial<AwaitedMember> | null): boolean =>
+    typeof member?.name === 'string' && typeof member.receipt === 'string' && Array.isArray(member.peerUrls);
+  return Array.isArray(awaited) ? { source, awaited: awaited.filter(isMember) } : undefined;
+}
+
+/** Returns the awaited members that have not started as one of `members`. */
+export function listUnjoined(
+  awaited: readonly AwaitedMember[],
+  members: ReadonlyArray<{ name: string; peerUrls: readonly string[]; hasStarted: boolean }>,
+): AwaitedMember[] {
+  const started = members.filter(({ hasStarted }) => hasStarted);
+  const hasJoined = ({ name, peerUrls }: AwaitedMember): boolean =>
+    started.some((one) =>
+      peerUrls.length > 0 ? one.peerUrls.some((url) => peerUrls.includes(url)) : one.name.startsWith(name),
+    );
+  return awaited.filter((member) => !hasJoined(member));
+}
+
+/** Returns the command with which an awaited member joins the restored one. */
+export function joinCommand(
+  { receipt, needsPeer, isLearner }: AwaitedMember,
+  restored: { name: string; peerUrls: readonly string[] },
+): ShellText {
+  const flags = [
+    option('copy-from', restored.name),
+    option('stopped', receipt),
+    needsPeer ? option('peer', restored.peerUrls[0]) : '',
+    isLearner ? option('standby') : '',
+  ] as const;
+  return sh`etcdkit member replace ${flags}`;
 }

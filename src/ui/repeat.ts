@@ -24,5 +24,5 @@ export function repeatCommand(
     if (typeof value === 'boolean') return value ? option(flag) : [];
     return (Array.isArray(value) ? (value as string[]) : [text]).map((item) => option(flag, item));
   });
-  return sh`etcdkit ${[argument(name), operands.map(argument), words]}`;
+  return sh`etcdkit ${[name.split(' ').map(argument), operands.map(argument), words]}`;
 }

@@ -37,6 +37,7 @@ export const OPERAND_OPTIONS: Readonly<Record<string, readonly string[]>> = {
   'kv get': ['rangeEnd'],
   'kv ls': ['prefix'],
   'kv events': ['key', 'rangeEnd'],
+  'member restore': ['backup'],
   'k8s get': ['kind', 'name'],
   'k8s deleted': ['kind', 'name'],
   'k8s diff': ['kind', 'name'],

@@ -14,12 +14,14 @@ import { sh } from '../../base/text/shell.ts';
 import { carryOut, gateRefusal, LocalMember, refusal } from './local-member.ts';
 import type {
   MemberControlPlan,
+  MemberOutcome,
   MemberStartOptions,
   MemberStartResult,
   MemberStep,
   MemberStopOptions,
   MemberStopResult,
 } from './types.ts';
+import { issueReceipt } from './own-receipt.ts';
 import { compareOldData } from './rescue-check.ts';
 
 /** The time that a running member gets to find its leader. */
@@ -118,6 +120,8 @@ function readSource(path: string): SourceRecord {
   });
 }
 
+type StopPlan = Omit<MemberStopResult, keyof MemberOutcome>;
+
 /** Stops etcd until {@link memberStart}. Throws `member.refused`, `member.deadline`, and `host.` errors. */
 export function memberStop(options: MemberStopOptions, context: Context): Promise<MemberStopResult> {
   const member = new LocalMember(options, context);
@@ -126,7 +130,7 @@ export function memberStop(options: MemberStopOptions, context: Context): Promis
   const source = options.restored === undefined ? undefined : readSource(options.restored);
   const compare = (start: string): Promise<string[]> =>
     compareOldData(dataPlaceOf(member.host), { source, refusal: { start, override: GIVE_UP } }, context);
-  const plan = async (): Promise<MemberControlPlan> => {
+  const plan = async (): Promise<StopPlan> => {
     assertControllable(member, 'stop');
     const model = await member.look({ isQuick: true });
     const reason = NEEDS.saved(model);
@@ -134,17 +138,17 @@ export function memberStop(options: MemberStopOptions, context: Context): Promis
     warnings = NEEDS.spare(model) ? ['the cluster loses its quorum'] : [];
     // A real run compares after the stop, when no further write can come.
     if (options.dryRun) warnings.push(...(await compare('the rescue must not go on')));
-    return describePlan(member, [step], { warnings });
+    return { ...describePlan(member, [step], { warnings }), receipt: null };
   };
-  const run = async (): Promise<MemberControlPlan> => {
+  const run = async (): Promise<StopPlan> => {
     member.setDeadline(options.deadline);
     options.onStep?.(step);
     await member.stop('stop');
     await member.look({ isQuick: true });
     warnings.push(...(await compare('this member is stopped, but the rescue must not go on')));
-    return describePlan(member, [step], { warnings });
+    return { ...describePlan(member, [step], { warnings }), receipt: await issueReceipt(member, context) };
   };
-  return carryOut({ lock: () => member.lock(), plan, run }, options, context);
+  return carryOut<StopPlan>({ lock: () => member.lock(), plan, run }, options, context);
 }
 
 /** Starts etcd, if its data is fit for its cluster. Throws `member.learner`, and like {@link memberStop}. */

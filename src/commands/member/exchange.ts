@@ -13,6 +13,8 @@ import { removeTree } from '../../base/fs/remove-tree.ts';
 
 /** The end of the name of a copy until it is put in place. A second run replaces it. */
 const COPY_SUFFIX = '.etcdkit-new';
+/** The folder in the data directory into which `member restore` writes. */
+export const STAGING_NAME = `restore${COPY_SUFFIX}`;
 /** The unit of `st_blocks`. */
 const BLOCK_BYTES = 512;
 
@@ -43,11 +45,37 @@ export async function copyBeside(
   }
 }
 
+/** Like {@link copyBeside}, for a directory in the same file system that is not needed afterwards. */
+export async function moveBeside(
+  memberDir: string,
+  { dataDir, walDir }: DataPlace,
+  { disk, signal }: Pick<Context, 'disk' | 'signal'>,
+): Promise<void> {
+  if (walDir !== undefined) {
+    const ownWal = join(memberDir, WAL_DIRECTORY);
+    removeTree(disk, walDir + COPY_SUFFIX);
+    disk.makeDirectory(walDir + COPY_SUFFIX, 0o700);
+    for (const name of listNames(ownWal))
+      await copyFile(disk, join(ownWal, name), join(walDir + COPY_SUFFIX, name), new Pacer({ signal }));
+    syncTree(disk, walDir + COPY_SUFFIX);
+    removeTree(disk, ownWal);
+    disk.syncDirectory(memberDir);
+  }
+  const target = join(dataDir, MEMBER_DIRECTORY + COPY_SUFFIX);
+  removeTree(disk, target);
+  disk.rename(memberDir, target);
+  disk.syncDirectory(dataDir);
+}
+
 /** Returns the bytes that {@link copyBeside} frees by replacing the copy of an interrupted run. */
 export function sizeOfEarlierCopy({ dataDir }: DataPlace): number {
-  const copy = join(dataDir, MEMBER_DIRECTORY + COPY_SUFFIX);
-  const names = isDirectory(copy) ? readdirSync(copy, { recursive: true, encoding: 'utf8' }) : [];
-  return names.reduce((sum, name) => sum + lstatSync(join(copy, name)).blocks * BLOCK_BYTES, 0);
+  const copies = [MEMBER_DIRECTORY + COPY_SUFFIX, STAGING_NAME].map((name) => join(dataDir, name));
+  const paths = copies
+    .filter(isDirectory)
+    .flatMap((copy) =>
+      readdirSync(copy, { recursive: true, encoding: 'utf8' }).map((name) => join(copy, name)),
+    );
+  return paths.reduce((sum, path) => sum + lstatSync(path).blocks * BLOCK_BYTES, 0);
 }
 
 /** Renames all files of the member to `NAME.old-TIME`, and returns these paths. etcd ignores such names. */

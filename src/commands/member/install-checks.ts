@@ -163,15 +163,20 @@ export function assertNotOfOtherMember(place: DataPlace, { own, others }: Restor
     );
 }
 
-/** Throws unless the next start of this host would run that member. */
-export function assertHostFits(facts: DoctorFacts, { own, others, obstacles }: RestoredDirectory): void {
-  const { settings, local } = facts;
+/** Throws if a fault that new data does not end keeps etcd from starting. */
+export function assertHostReady({ settings, local, host }: DoctorFacts, verb = 'install'): void {
   const fault = local.find(
     ({ id, level }) => (level === 'cause' || level === 'latent') && !FAULTS_OF_DATA.includes(id),
   );
-  if (fault) throw refuse(describeFault(fault), ASK_DOCTOR);
+  if (fault) throw refusal(verb, describeFault(fault), ASK_DOCTOR);
   if (settings.isForced)
-    throw refuse(`${CAUSES['force-new-cluster'].summary} in ${facts.host.settingsPlace}`, ASK_DOCTOR);
+    throw refusal(verb, `${CAUSES['force-new-cluster'].summary} in ${host.settingsPlace}`, ASK_DOCTOR);
+}
+
+/** Throws unless the next start of this host would run that member. */
+export function assertHostFits(facts: DoctorFacts, { own, others, obstacles }: RestoredDirectory): void {
+  const { settings } = facts;
+  assertHostReady(facts);
   const isReachable = others.length === 0 || haveCommonUrl(own.peerUrls, settings.peerUrls);
   if (!mayHaveName(own, settings.name) || !isReachable)
     throw refuse(
@@ -204,30 +209,41 @@ export function assertRoom(
   { memberDir, sizeBytes }: RestoredDirectory,
   freeBytes = freeBytesIn(place.dataDir),
 ): void {
-  const { dataDir } = place;
-  const oldDir = resolveLinks(join(dataDir, MEMBER_DIRECTORY));
+  const oldDir = resolveLinks(join(place.dataDir, MEMBER_DIRECTORY));
   if (isWithin(resolveLinks(memberDir), oldDir))
     throw refuse(`the directory lies inside ${oldDir}`, 'Move it elsewhere.');
+  assertRoomFor(place, sizeBytes, { freeBytes, verb: 'install' });
+}
+
+/** Throws unless a database of that size fits beside the data, and the data can be renamed. */
+export function assertRoomFor(
+  place: DataPlace,
+  sizeBytes: number,
+  { freeBytes, verb }: { freeBytes: number; verb: string },
+): void {
   const mountPoint = findMountPoint(place);
   if (mountPoint !== undefined)
-    throw refuse(
+    throw refusal(
+      verb,
       `${mountPoint} is on a file system of its own, and cannot be renamed`,
       'Exchange the data by hand, as in "etcdkit runbook all-members-gone".',
     );
   const neededBytes = sizeBytes + 3 * SEGMENT_SIZE;
   const usableBytes = freeBytes + sizeOfEarlierCopy(place);
   if (usableBytes < neededBytes)
-    throw refuse(
+    throw refusal(
+      verb,
       `it needs ${humanizeBytes(neededBytes)} beside the old data, but ${humanizeBytes(usableBytes)} are free`,
       'Free space outside of the data directory, or enlarge the volume.',
     );
 }
 
 /** Throws if etcd would reject writes to the restored database. */
-export function assertQuota(host: Host, { sizeBytes }: RestoredDirectory): void {
+export function assertQuota(host: Host, { sizeBytes }: { sizeBytes: number }, verb = 'install'): void {
   const quotaBytes = Number(host.settings.values.get('quota-backend-bytes')?.text) || DEFAULT_QUOTA;
   if (quotaBytes > 0 && sizeBytes >= quotaBytes)
-    throw refuse(
+    throw refusal(
+      verb,
       `its database has ${humanizeBytes(sizeBytes)}, so etcd would reject writes`,
       'Raise quota-backend-bytes on every host.',
     );

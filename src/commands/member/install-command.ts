@@ -2,7 +2,7 @@
 import type { Flags } from '../../ui/flags.ts';
 import { SHARED_FLAGS } from '../../ui/shared-flags.ts';
 import { defineOperation } from '../../ui/operation.ts';
-import { openDialogue, PLAN_FLAGS } from './plan-command.ts';
+import { INSTALL_FLAGS, openDialogue, PLAN_FLAGS } from './plan-command.ts';
 import { controlPlanText, controlText } from './plan-text.ts';
 import type { MemberControlPlan } from './types.ts';
 
@@ -10,13 +10,10 @@ const FLAGS = {
   ...PLAN_FLAGS,
   'data-dir': { kind: 'text', text: 'Install into this directory, and manage no service' },
   'no-lock': SHARED_FLAGS['no-lock'],
-  gone: { kind: 'list', text: 'Go on without this member (name, id or peer URL), which is down for good' },
+  gone: INSTALL_FLAGS.gone,
   'accept-loss': { kind: 'boolean', text: 'Go on although the old data has writes that a rescue lacks' },
   'allow-lower-revision': { kind: 'boolean', text: 'Go on although clients can see the revision fall' },
-  'allow-missing-keys': {
-    kind: 'boolean',
-    text: 'Go on although the API server cannot decrypt some objects',
-  },
+  'allow-missing-keys': INSTALL_FLAGS['allow-missing-keys'],
 } as const satisfies Flags;
 
 export const memberInstallCommand = defineOperation({
@@ -25,7 +22,7 @@ export const memberInstallCommand = defineOperation({
   detail: [
     'Takes a directory from restore --all-members. Works for a static pod, a systemd unit and a container of Docker or podman. Run it as root, after member stop on all other hosts.',
     'It refuses with 4 if the directory is damaged, is of another member or has a lower revision, if the disk lacks room, if a peer may run another cluster, or if the API server of kubeadm cannot decrypt its objects.',
-    'It also refuses a rescue whose source was behind the old data of this host. Each old member that the restore leaves out needs --gone.',
+    'It also refuses a rescue whose source was behind the old data of this host, or of another history. Each old member that the restore leaves out needs --gone.',
     'The old data is kept as member.old-TIME. It ends when the member serves and, on kubeadm, kubectl works; or it names the peers that it waits for. A second run finishes an interrupted one. It refuses a directory whose cluster has taken writes since.',
     'With --data-dir, it only exchanges the data, as in the volume of a StatefulSet. DIR can then be - for a tar stream.',
   ],

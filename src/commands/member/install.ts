@@ -20,7 +20,12 @@ import type { Context } from '../../context.ts';
 import { openInput } from '../../input/input.ts';
 import { flagText } from '../../ui/flags.ts';
 import { findSetOption } from '../../ui/options.ts';
-import { readReplaced, replacedRecordPath, type ReplacedRecord } from '../../host/replaced.ts';
+import {
+  type AwaitedMember,
+  readReplaced,
+  replacedRecordPath,
+  type ReplacedRecord,
+} from '../../host/replaced.ts';
 import {
   assertControllable,
   describePlan,
@@ -29,7 +34,7 @@ import {
   startAndWait,
   describeStop,
 } from './control.ts';
-import { copyBeside, putInPlace } from './exchange.ts';
+import { copyBeside, moveBeside, putInPlace } from './exchange.ts';
 import {
   assertDecryptable,
   assertHostFits,
@@ -48,7 +53,7 @@ import { installInDirectory } from './install-directory.ts';
 import { ALREADY_INSTALLED, describeExchange, INSTALL_REFUSAL } from './install-plan.ts';
 import { carryOut, LocalMember } from './local-member.ts';
 import type { MemberControlPlan, MemberInstallOptions, MemberInstallResult, MemberStep } from './types.ts';
-import { readOldCluster, readOldData } from './old-data.ts';
+import { countOldMembers, readOldData } from './old-data.ts';
 import { compareOldData } from './rescue-check.ts';
 import { writeFiles } from './host-files.ts';
 
@@ -96,13 +101,15 @@ export async function memberInstall(
     : await installInDirectory(restored, dataDir!, options, context);
 }
 
-interface InstallationOptions extends MemberInstallOptions {
+interface InstallationOptions extends Omit<MemberInstallOptions, 'onPlan' | 'onConfirm'> {
   path: string;
   /** Undefined unless the host has an API server. */
   keys: ApiServerKeys | undefined;
+  /** Set by `member restore`, whose directory lies beside the data already. */
+  restore?: { source: string; awaited: AwaitedMember[]; oldUrls: readonly string[] };
 }
 
-class Installation {
+export class Installation {
   readonly #member: LocalMember;
   readonly #restored: RestoredDirectory;
   readonly #options: InstallationOptions;
@@ -133,9 +140,9 @@ class Installation {
     if (isInstalled(place, restored)) return await this.#planSecondRun();
     assertHostFits(facts, restored);
     member.assertAllowed('install');
-    assertRoom(place, restored, facts.host.freeBytes);
+    const { keys, allowMissingKeys, restore } = this.#options;
+    if (!restore) assertRoom(place, restored, facts.host.freeBytes);
     assertQuota(member.host, restored);
-    const { keys, allowMissingKeys } = this.#options;
     if (keys && !allowMissingKeys) assertDecryptable(restored, keys);
     await this.#assertReplaceable();
     const { copy, moveAside, putInPlace: put } = describeExchange(place, restored);
@@ -176,7 +183,7 @@ class Installation {
       'put-in-place': () => putInPlace(member.trustedPlace(), this.#context.disk),
       start: () => this.#start(),
     };
-    member.setDeadline(this.#options.deadline);
+    if (!this.#options.restore) member.setDeadline(this.#options.deadline);
     // A member that runs is recorded only at its stop, so that an abandoned copy leaves no record.
     if (!member.model.facts.isRunning) this.#record();
     for (const step of this.#steps) {
@@ -198,25 +205,32 @@ class Installation {
       allowLowerRevision: allowsLowerRevision = false,
       allowMissingKeys: allowsMissingKeys,
       acceptLoss: acceptsLoss,
+      restore,
     } = this.#options;
+    const choices = { gone: [...gone], allowsLowerRevision, allowsMissingKeys, acceptsLoss };
     const isLocal = isDirectory(path) || isFile(path);
-    const install = isLocal
-      ? { path: resolve(path), gone: [...gone], allowsLowerRevision, allowsMissingKeys, acceptsLoss }
-      : undefined;
+    const given = restore
+      ? { path: restore.source, receipts: restore.awaited.map(({ receipt }) => receipt) }
+      : isLocal && { path: resolve(path) };
+    const install = given ? { ...given, ...choices } : undefined;
     this.#member.record({ purpose: 'install', clusterId: this.#restored.clusterId, install });
   }
 
   #look({ isQuick = true } = {}): ReturnType<LocalMember['look']> {
     return this.#member.look({
       isQuick,
-      further: this.#restored.others.flatMap(({ peerUrls }) => peerUrls),
+      further: [
+        ...this.#restored.others.flatMap(({ peerUrls }) => peerUrls),
+        ...(this.#options.restore?.oldUrls ?? []),
+      ],
     });
   }
 
   async #assertPeersReady(): Promise<void> {
-    const { host, model } = this.#member;
-    const old = await readOldCluster(dataPlaceOf(host), this.#restored.others, this.#context);
-    assertPeersReady(model.facts, this.#restored, { ...old, gone: this.#options.gone ?? [] });
+    const { gone = [], restore } = this.#options;
+    const old = await countOldMembers(this.#member, this.#restored, this.#context);
+    const stopped = restore?.awaited.flatMap(({ peerUrls }) => peerUrls) ?? [];
+    assertPeersReady(this.#member.model.facts, this.#restored, { ...old, gone: [...gone, ...stopped] });
   }
 
   async #assertReplaceable(): Promise<void> {
@@ -234,15 +248,15 @@ class Installation {
   async #recordReplaced(): Promise<void> {
     const { host } = this.#member;
     const { clusterId } = this.#restored;
-    const old = await readOldCluster(dataPlaceOf(host), [], this.#context);
-    if (old.clusterId === undefined) return;
-    const oldId = formatId(old.clusterId);
+    const { source, awaited } = this.#options.restore ?? {};
+    const old = await countOldMembers(this.#member, this.#restored, this.#context);
+    if (old.clusterId === undefined && !awaited) return;
+    const oldId = old.clusterId === undefined ? undefined : formatId(old.clusterId);
     const earlier = readReplaced(host, [clusterId, oldId]).filter((cluster) => cluster.clusterId !== oldId);
-    const peerUrls = old.peers.flatMap((peer) => peer.peerUrls);
-    const replaced = [...earlier, { clusterId: oldId, peerUrls }].filter(
-      (one) => one.clusterId !== clusterId,
-    );
-    const record: ReplacedRecord = { clusterId, replaced };
+    const latest =
+      oldId === undefined ? [] : [{ clusterId: oldId, peerUrls: old.peers.flatMap((peer) => peer.peerUrls) }];
+    const replaced = [...earlier, ...latest].filter((one) => one.clusterId !== clusterId);
+    const record: ReplacedRecord = { clusterId, replaced, ...(awaited && { source, awaited }) };
     writeFiles(this.#context.disk, new Map([[replacedRecordPath(host), `${JSON.stringify(record)}\n`]]));
   }
 
@@ -255,7 +269,8 @@ class Installation {
       this.#context.disk,
       member.owner ?? readOwner(join(place.dataDir, MEMBER_DIRECTORY)),
     );
-    await copyBeside(this.#restored.memberDir, place, { ...this.#context, disk });
+    const bring = this.#options.restore ? moveBeside : copyBeside;
+    await bring(this.#restored.memberDir, place, { ...this.#context, disk });
   }
 
   /** Until its stop, the member can take further writes, and a peer can return. */

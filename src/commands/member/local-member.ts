@@ -10,13 +10,7 @@ import { RefusedError, ToolError } from '../../errors.ts';
 import { findUntrustedPath } from '../../host/access.ts';
 import { findKubectl, listApiServers, probeApiServer, restartApiServer } from '../../host/api-server.ts';
 import type { StopRecord } from '../../host/doctor/facts.ts';
-import {
-  adviceForNeed,
-  findOwnFault,
-  findUnmetNeed,
-  type GatedAction,
-  type UnmetNeed,
-} from '../../host/doctor/gate.ts';
+import { adviceForNeed, findOwnFault, findUnmetNeed, type UnmetNeed } from '../../host/doctor/gate.ts';
 import { gatherFacts } from '../../host/doctor/gather.ts';
 import { type ClusterModel, isInstallPending, modelOf } from '../../host/doctor/model.ts';
 import {
@@ -170,9 +164,9 @@ export class LocalMember {
   }
 
   /** Throws `member.refused` if the gate forbids the action, by the last {@link look}. */
-  assertAllowed(action: GatedAction): void {
+  assertAllowed(action: Parameters<typeof findUnmetNeed>[0], verb: string = action): void {
     const unmet = findUnmetNeed(action, this.model);
-    if (unmet) throw gateRefusal(action, unmet, this.model);
+    if (unmet) throw gateRefusal(verb, unmet, this.model);
   }
 
   /** Throws `member.refused` if another user may have chosen a path in the current settings, and could not change it. */

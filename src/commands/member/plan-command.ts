@@ -17,6 +17,14 @@ export const PLAN_FLAGS = {
   deadline: { kind: 'duration', text: 'Give up after this time; a second run continues (default: 10m)' },
 } as const satisfies Flags;
 
+export const INSTALL_FLAGS = {
+  gone: { kind: 'list', text: 'Go on without this member (name, id or peer URL), which is down for good' },
+  'allow-missing-keys': {
+    kind: 'boolean',
+    text: 'Go on although the API server cannot decrypt some objects',
+  },
+} as const satisfies Flags;
+
 /** Returns the callbacks that show a plan and its steps, and ask the operator. A confirmed plan survives a hangup. */
 export async function openDialogue<Plan>(
   call: Pick<CommandCall<typeof PLAN_FLAGS>, 'flags' | 'context'>,

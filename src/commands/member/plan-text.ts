@@ -1,6 +1,13 @@
 /** The text of the plans and the results of the commands that change the member of this host. */
 import { joinWithAnd } from '../../base/text/humanize.ts';
-import { labeledLine, labeledLines, sentenceLines, wrapped } from '../../ui/print/text.ts';
+import {
+  dataLine,
+  labeledLine,
+  labeledLines,
+  nextStepLines,
+  sentenceLines,
+  wrapped,
+} from '../../ui/print/text.ts';
 import { step } from '../../base/text/step.ts';
 import { sh } from '../../base/text/shell.ts';
 import type {
@@ -8,7 +15,9 @@ import type {
   MemberOutcome,
   MemberReplacePlan,
   MemberReplaceResult,
+  MemberRestoreResult,
   MemberStep,
+  MemberStopResult,
 } from './types.ts';
 
 const UNCHANGED = 'Nothing was changed.\n';
@@ -33,6 +42,16 @@ export function controlText(result: MemberControlPlan & MemberOutcome, verb: str
   if (result.steps.length === 0) return stateText(result) + labeledLines('note', result.notes);
   if (result.dryRun) return controlPlanText(result, verb) + UNCHANGED;
   return stateText(result) + keptDataText(result.keptPaths) + labeledLines('warning', result.warnings);
+}
+
+export function stopText(result: MemberStopResult): string {
+  const { receipt } = result;
+  return controlText(result, 'stop') + (receipt === null ? '' : dataLine('receipt', receipt));
+}
+
+export function restoreResultText(result: MemberRestoreResult): string {
+  const isPlan = result.dryRun && result.steps.length > 0;
+  return controlText(result, 'restore') + (isPlan ? '' : result.next.map(nextStepLines).join(''));
 }
 
 function stateText({ name, state, absentNames: absent, revision }: MemberControlPlan): string {

@@ -12,6 +12,7 @@ const FLAGS = {
     kind: 'text',
     text: 'Take the data of this member (name, id or peer URL), even at a loss of writes',
   },
+  stopped: { kind: 'text', text: 'After member restore: refuse if the data has changed since this receipt' },
   standby: { kind: 'boolean', text: 'Leave the new member a learner, without a vote' },
 } as const satisfies Flags;
 

@@ -30,6 +30,8 @@ import { renderList, step } from '../../base/text/step.ts';
 import { sh } from '../../base/text/shell.ts';
 import { readForEdit, writeFiles } from './host-files.ts';
 import { carryOut, gateRefusal, LocalMember } from './local-member.ts';
+import { assertOwnReceipt } from './own-receipt.ts';
+import { parseReceipt, tagOfId } from './receipt.ts';
 import {
   findRefusal,
   findSource,
@@ -79,6 +81,7 @@ class Replacement {
   constructor(options: MemberReplaceOptions, context: Context) {
     const { ETCDCTL_USER: user, ETCDCTL_PASSWORD: password } = context.environment;
     this.#user = userOf(user || undefined, password || undefined);
+    if (options.stopped !== undefined) parseReceipt(options.stopped);
     this.#member = new LocalMember(options, context);
     this.#options = options;
     this.#context = context;
@@ -90,7 +93,9 @@ class Replacement {
 
   async plan(): Promise<MemberReplacePlan> {
     const model = await this.#member.look();
+    if (this.#hasJoinedRestore(model)) return this.#report([]);
     const ids = planReplacement(model, this.#options);
+    if (ids.includes('stop')) await this.#assertReceipt();
     // A member that seems sound may only not have been compared, so the others must be fit in any case.
     const unmet = findRefusal(model, this.#options);
     if (unmet) throw gateRefusal('replace', unmet, model);
@@ -98,6 +103,19 @@ class Replacement {
     if (ids[0] === 'start') this.#member.assertAllowed('start');
     if (ids.length > 0) await this.#assertRights();
     return this.#report(ids);
+  }
+
+  /** Returns whether an earlier run with this receipt has finished, so that `copyFrom` must not replace the member again. */
+  #hasJoinedRestore(model: ClusterModel): boolean {
+    const { stopped } = this.#options;
+    if (stopped === undefined || !isSound(model, this.#options)) return false;
+    const isOfOtherCluster = parseReceipt(stopped).clusterTag !== tagOfId(model.facts.store.clusterId);
+    return isOfOtherCluster && findSource(model, this.#options) !== undefined;
+  }
+
+  async #assertReceipt(): Promise<void> {
+    const { stopped } = this.#options;
+    if (stopped !== undefined) await assertOwnReceipt(stopped, this.#member, this.#context);
   }
 
   async #assertRights(): Promise<void> {
@@ -156,7 +174,9 @@ class Replacement {
     const { facts, serving, entry } = model;
     const types = statusesOf(model).flatMap((status) => status.alarms.map(({ type }) => type.toUpperCase()));
     const alarms = [...new Set(types)];
-    const loss = (ids.includes('stop') && NEEDS.nothingLost(model)) || earlierLoss;
+    // The plan of the restore has said what a host with a receipt gives up.
+    const mayLose = ids.includes('stop') && this.#options.stopped === undefined;
+    const loss = (mayLose && NEEDS.nothingLost(model)) || earlierLoss;
     return {
       name: facts.settings.name,
       memberId: entry?.id ?? null,
@@ -220,6 +240,7 @@ class Replacement {
       if (mayPass) return unmet.reason;
       throw gateRefusal('replace', unmet, model);
     });
+    await this.#assertReceipt();
     return planReplacement(this.#member.model, this.#options).filter((id) => id !== 'stop');
   }
 

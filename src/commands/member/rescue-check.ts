@@ -9,10 +9,11 @@ import { Pacer } from '../../base/work/pacer.ts';
 import { findLaterWrites } from '../../check/later-writes.ts';
 import type { Context } from '../../context.ts';
 import type { SourceRecord } from '../../datadir/source-record.ts';
+import { readMemberSummary } from '../../datadir/summary.ts';
 import { RefusedError } from '../../errors.ts';
 import type { DataPlace } from '../../host/host.ts';
 import { type Step, step } from '../../base/text/step.ts';
-import { findOldData, type OldFiles } from './old-data.ts';
+import { findOldData, isEmptyCluster, type OldFiles } from './old-data.ts';
 
 interface Comparison {
   /** Absent for a directory without a record. */
@@ -29,8 +30,9 @@ export async function compareOldData(
   { signal }: Context,
 ): Promise<string[]> {
   const old = findOldData(place);
-  const later = old && source && (await findLaterWrites(old, source, new Pacer({ signal })));
-  if (!later) return [];
+  if (!old || !source) return [];
+  const later = await findLaterWrites(old, source, new Pacer({ signal }));
+  if (!later) return compareOtherHistory(old, { source, acceptLoss, refusal });
   const unknown = `${old.memberDir} is damaged or incomplete, so it is unknown whether it has later writes`;
   if (later.count === 0) return later.isIncomplete ? [unknown] : [];
   const writes = `${later.isIncomplete ? 'at least ' : ''}${plural(later.count, 'write')}`;
@@ -39,6 +41,18 @@ export async function compareOldData(
   const reason = `${old.memberDir} has ${writes} that the restore lacks, because its source was behind this member`;
   throw new RefusedError('member.refused', `${refusal.start}: ${reason}. ${refusal.override}`, {
     hint: planJoin(old, source),
+  });
+}
+
+/** A rescue from a host that an earlier restore has left out is of the history before that restore. */
+function compareOtherHistory(old: OldFiles, { source, acceptLoss, refusal }: Comparison): string[] {
+  const summary = readMemberSummary(old);
+  // A restore that never had a leader has taken no write.
+  if (isEmptyCluster(summary) || summary.wal === 'unused') return [];
+  const reason = `${old.memberDir} has keys of another history than the restore`;
+  if (!source!.isRescue || acceptLoss) return [`${reason}; they are given up, and the old data keeps them`];
+  throw new RefusedError('member.refused', `${refusal.start}: ${reason}. ${refusal.override}`, {
+    hint: 'if this data is the current one, rescue from this host instead',
   });
 }
 

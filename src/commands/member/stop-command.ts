@@ -1,7 +1,7 @@
 /** The `member stop` command. */
 import { defineOperation } from '../../ui/operation.ts';
 import { openDialogue, PLAN_FLAGS } from './plan-command.ts';
-import { controlPlanText, controlText } from './plan-text.ts';
+import { controlPlanText, stopText } from './plan-text.ts';
 import type { MemberControlPlan } from './types.ts';
 
 export const memberStopCommand = defineOperation({
@@ -10,6 +10,7 @@ export const memberStopCommand = defineOperation({
   detail: [
     'Works for a static pod, a systemd unit and a container of Docker or podman. Run it as root.',
     'On kubeadm, it also stops the API server, the controller manager and the scheduler. It goes on even if the cluster loses its quorum, as before a restore. member start and member install undo it.',
+    'It prints a receipt for member restore on another host, which is valid for an hour. A second run prints a new one.',
     'With --restored, it then compares the data with the source of that restore. If a rescue lacks writes, it exits with 4, and the member stays stopped. The flag also takes the file member/restore-source.json alone.',
   ],
   operands: { usage: '', min: 0, max: 0, upstream: 'own' },
@@ -25,7 +26,7 @@ export const memberStopCommand = defineOperation({
   callbacks: ['onPlan', 'onConfirm', 'onStep'],
   load: async () => (await import('./control.ts')).memberStop,
   inputCount: 0,
-  text: (result) => controlText(result, 'stop'),
+  text: stopText,
   async run(call, { perform, print }) {
     const dialogue = await openDialogue(call, (plan: MemberControlPlan) => controlPlanText(plan, 'stop'));
     return print(await perform(dialogue));

@@ -2,6 +2,7 @@
  * The options and the results of the operations that change the member of this host. The types of the library include
  * this file, so it must not import the schema of the facts.
  */
+import type { Step } from '../../base/text/step.ts';
 import type { ExamineOptions } from '../../host/options.ts';
 import type { Warned } from '../../ui/options.ts';
 
@@ -65,7 +66,10 @@ export interface MemberStopOptions extends MemberChangeOptions<MemberControlPlan
 }
 
 /** The result of `memberStop`. */
-export interface MemberStopResult extends MemberControlPlan, MemberOutcome {}
+export interface MemberStopResult extends MemberControlPlan, MemberOutcome {
+  /** The word for the option `stopped` of `memberRestore`. It is valid for an hour. A dry run has none. */
+  receipt: string | null;
+}
 
 /** The options of `memberStart`. */
 export interface MemberStartOptions extends MemberChangeOptions<MemberControlPlan> {}
@@ -92,12 +96,37 @@ export interface MemberInstallOptions extends MemberChangeOptions<MemberControlP
 /** The result of `memberInstall`. */
 export interface MemberInstallResult extends MemberControlPlan, MemberOutcome {}
 
+/** The options of `memberRestore`. */
+export interface MemberRestoreOptions extends MemberChangeOptions<MemberRestorePlan> {
+  /** A backup, a folder or an `s3://` prefix. Without one, the data of this host is rescued. */
+  backup?: string | undefined;
+  /** The receipts of `memberStop` on the other hosts. */
+  stopped?: readonly string[] | undefined;
+  /** Names, ids or peer URLs of the old members that are down for good. */
+  gone?: readonly string[] | undefined;
+  /** Continues although the input is damaged, or a receipt is of another history or cannot be checked. */
+  acceptLoss?: boolean | undefined;
+  /** Continues although the API server of this host cannot decrypt some objects. */
+  allowMissingKeys?: boolean | undefined;
+}
+
+/** The plan of `memberRestore`, with the state of the member. */
+export interface MemberRestorePlan extends MemberControlPlan {
+  /** The steps with which the other hosts join afterwards, one after another. */
+  next: Step[];
+}
+
+/** The result of `memberRestore`. */
+export interface MemberRestoreResult extends MemberRestorePlan, MemberOutcome {}
+
 /** The options of `memberReplace`. */
 export interface MemberReplaceOptions extends MemberChangeOptions<MemberReplacePlan> {
   /** Compares the hashes of the members, if the quorum can spare one. */
   compare?: boolean | undefined;
   /** Name of another member, whose data wins. This member is then replaced even if it serves, or has other writes. */
   copyFrom?: string | undefined;
+  /** The receipt of this host, which `memberRestore` has checked. The call is refused if the data has changed since. */
+  stopped?: string | undefined;
   /** Leaves the new member a learner, without a vote. */
   standby?: boolean | undefined;
 }

@@ -116,7 +116,9 @@ async function planChanges(
   const oldDirectories = [...given, ...replaced.filter((old) => !isGiven(old))].filter(
     (old) => !isSourceDirectory(old, source),
   );
-  const leftOut = listLeftOut(await readOldMembers(replaced, context), cluster.members);
+  const leftOut = options.forMember
+    ? []
+    : listLeftOut(await readOldMembers(replaced, context), cluster.members);
   const requested = requestedBump(options);
   const isRaised = requested === undefined && hasOwnDefaults(options);
   const amount = requested ?? (isRaised ? 'auto' : 0);
@@ -142,7 +144,8 @@ function listReplacedDirectories(
   { cluster: { members } }: RestoreStart,
   options: RestoreRequest,
 ): OldPaths[] {
-  const { services, target } = options;
+  const { services, target, forMember } = options;
+  if (forMember) return forMember.old ? [forMember.old] : [];
   const replaced =
     'allMembers' in target ? members.flatMap((member) => findServices(member, { services, members })) : [];
   const hasData = (service: HostService): boolean =>

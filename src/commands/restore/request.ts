@@ -3,6 +3,7 @@ import type { Owner } from '../../base/fs/disk.ts';
 import type { ShellText } from '../../base/text/shell.ts';
 import type { Context } from '../../context.ts';
 import { DEFAULT_NAME } from '../../datadir/cluster-plan.ts';
+import type { SourceRecord } from '../../datadir/source-record.ts';
 import { UsageError } from '../../errors.ts';
 import type { HostOptions } from '../../host/find.ts';
 import type { Until } from '../../recovery/evidence/until.ts';
@@ -13,6 +14,7 @@ import type { RunOptions } from '../../ui/options.ts';
 import { readUntil } from '../../ui/until.ts';
 import type { PageLayout } from './database.ts';
 import type { IncludedOutput } from './included.ts';
+import type { OldPaths } from './old-members.ts';
 import { parseOwner } from './owner.ts';
 import type { RestoreTarget } from '../../output/member-target.ts';
 
@@ -79,10 +81,25 @@ export interface RestoreCommandLine {
   repeat(until: Until | undefined): ShellText;
 }
 
+export interface SourceFacts {
+  source: SourceRecord;
+  isAuthEnabled: boolean;
+}
+
 /** The settings that only a command passes: `restore` itself, or one that is built from it. */
 export interface RestoreCaller extends Partial<RestoreCommandLine> {
   /** Whether the result is only tried out. The host is then ignored, and authentication is off. Users and roles are kept. */
   isTrial?: boolean;
+  /** The default version is that of the input, but at most this one. etcd upgrades older data itself. */
+  versionMax?: Version | undefined;
+  /** Set by `member restore`, which knows the host and gives the advice itself. */
+  forMember?: {
+    /** The data that the result replaces. */
+    old: OldPaths | undefined;
+    /** The highest revision of each other old member that has a receipt, if that gives one. */
+    stoppedRevisions: ReadonlyArray<number | undefined>;
+    onSource(facts: SourceFacts): void;
+  };
   /** Receives the files that the input includes. */
   onIncluded?: (files: IncludedOutput['files']) => void;
 }
@@ -109,8 +126,6 @@ export interface RestoreRequest extends Omit<RestoreOptions, ParsedOption | keyo
   owner?: Owner | undefined;
   /** The installations of this host, for the revision and the next steps. */
   services?: readonly HostService[] | undefined;
-  /** The default version is that of the input, but at most this one. etcd upgrades older data itself. */
-  versionMax?: Version | undefined;
   /** Leaves the members out of the result, because the caller uses only the database. */
   isDatabaseOnly?: boolean;
   /** Directory below which the included files of a bundle are unpacked. Without it, they are left out. */

@@ -24,6 +24,7 @@ import { assertOutside } from '../../output/path.ts';
 import { describeLosses, describeRecovery, verdictJson } from '../../recovery/recover-summary.ts';
 import { type NewCluster, requestedBump } from './cluster.ts';
 import { rehearse, writeDatabases } from './database.ts';
+import { describeSource } from './describe-source.ts';
 import { assertOptionsApply, openInputRecovery } from './directory.ts';
 import { afterFailedRecovery, explainDamage, findLikelyCause, isInputDamage } from './explain.ts';
 import { assertIncludedFree } from './included.ts';
@@ -47,7 +48,7 @@ export async function restore(
   context: Context,
 ): Promise<RestoreResult> {
   const request = readRequest(options, fromCommand, context);
-  const ignoresHost = request.isCompatible || request.isTrial;
+  const ignoresHost = request.isCompatible || request.isTrial || request.forMember;
   assertPointFor(options);
   await using sharing = sharingInputs(context);
   const [input, base] = request.until
@@ -177,7 +178,10 @@ async function restoreRecovered(input: OpenedInput, options: RestoreRequest): Pr
   const warnings = renderList([
     ...recovery.report.warnings,
     ...describeLosses(recovery.report),
-    ...describePeers(withoutMembers(source.members ?? [], findUnstarted(source)).length),
+    // The receipts show what the other members have.
+    ...(options.forMember
+      ? []
+      : describePeers(withoutMembers(source.members ?? [], findUnstarted(source)).length)),
     ...listSteps(report.warnings),
   ]);
   // The notes and warnings already say what this recovery has done.
@@ -234,6 +238,8 @@ async function restoreSource(
   { given, began, ...options }: RestoreRequest & { given: NewCluster | undefined; began: number },
   context: Context,
 ): Promise<RestoreResult> {
+  const { isAuthEnabled = false } = source.facts.state;
+  options.forMember?.onSource({ source: describeSource(source, options), isAuthEnabled });
   const plan = await planRestore(source, given, options, context);
   const result = options.dryRun ? await rehearsePlan(plan) : await stageAndCommit(plan, options, context);
   if (!options.dryRun) logPaths('restored', source.path, plan.locals, options, context);

@@ -190,10 +190,13 @@ export const STOP_RECORD = z.object({
   clusterId: z.optional(id),
   /** The restart policy that a container had before. */
   policy: z.optional(text),
-  /** The arguments of `member install`, unless it has read a stream. */
+  /** The arguments of `member restore`, or of `member install` unless that has read a stream. */
   install: z.optional(
     z.object({
+      /** It is empty for a rescue. */
       path: text,
+      /** Set by `member restore`. */
+      receipts: z.optional(texts),
       gone: texts,
       allowsLowerRevision: flag,
       allowsMissingKeys: z.optional(flag),

@@ -182,7 +182,7 @@ export type NeedName = keyof typeof NEEDS;
 /** The needs that the operator waives with `--copy-from`. */
 export const WAIVABLE_NEEDS: readonly NeedName[] = ['othersUnblamed', 'nothingLost'];
 
-const GATE: Record<GatedAction | 'finish-join', readonly NeedName[]> = {
+const GATE: Record<GatedAction | 'finish-join' | 'rescue-here', readonly NeedName[]> = {
   start: ['observed', 'installed', 'ownData', 'oneHistory', 'onlyCopy', 'compared', 'version'],
   // The needs of the later start that do not depend on the data come before the first change.
   install: ['trustedPaths', 'saved', 'compared', 'version'],
@@ -214,6 +214,8 @@ const GATE: Record<GatedAction | 'finish-join', readonly NeedName[]> = {
     'supported',
   ],
   rescue: ['onlyCopy', 'hasKeys'],
+  // `member restore` without a backup.
+  'rescue-here': ['onlyCopy', 'trustedPaths', 'saved', 'compared', 'version'],
   rebuild: ['observed', 'saved', 'oneHistory', 'onlyCopy', 'trustedPaths'],
   'update-url': ['leader', 'oneHistory', 'onlyCopy', 'hasNewUrl'],
   shrink: ['leader', 'oneHistory'],

@@ -114,15 +114,15 @@ function installSteps(model: ClusterModel): Step[] {
   if (!install) return [step(adviceFor('restore-unfinished', model)), ...alternative];
   const flags = [
     ...hostFlags(facts),
+    ...(install.receipts ?? []).map((receipt) => option('stopped', receipt)),
     ...install.gone.map((name) => option('gone', name)),
     ...(install.allowsLowerRevision ? [option('allow-lower-revision')] : []),
     ...(install.allowsMissingKeys ? [option('allow-missing-keys')] : []),
     ...(install.acceptsLoss ? [option('accept-loss')] : []),
   ];
-  return [
-    step('Finish the restore', sh`etcdkit member install ${[argument(install.path), flags]}`),
-    ...alternative,
-  ];
+  const verb = install.receipts ? sh`restore` : sh`install`;
+  const command = sh`etcdkit member ${[verb, install.path === '' ? '' : argument(install.path), flags]}`;
+  return [step('Finish the restore', command), ...alternative];
 }
 
 /** The members of Compose share this host, and have the names of their services in their URLs. */

@@ -8,6 +8,7 @@ import { fleet, gateway } from './fleet.ts';
 import { defragCronJob, deletedNamespace, nightlyBackup, upgrade } from './guides.ts';
 import { lostQuorum, restoreAlone, restoreTwice, stopAndStart } from './install.ts';
 import { emptyCluster, survivorBehind } from './old-data.ts';
+import { rescueBehind, restoreBackup, restoreKilled, restoreOnWipedHost } from './member-restore.ts';
 import { lostHost } from './lost-host.ts';
 import {
   expectSuccess,
@@ -180,6 +181,10 @@ export const KUBEADM_SCENARIOS: readonly Scenario[] = [
   stopOnFullDisk,
   stuckKubelet,
   rewrittenManifest,
+  restoreBackup,
+  rescueBehind,
+  restoreOnWipedHost,
+  restoreKilled('backup.db'),
   ...withReboot(restoreTwice),
   ...withReboot(restoreAlone),
   ...withReboot(lostQuorum),

@@ -16,6 +16,13 @@ import {
   wrongOwner,
 } from './cluster-faults.ts';
 import { defragCluster, defragTimer, nightlyBackup } from './guides.ts';
+import {
+  rescueBehind,
+  rescueLeftOut,
+  restoreBackup,
+  restoreKilled,
+  restoreOnWipedHost,
+} from './member-restore.ts';
 import { replaceHangup } from './hangup.ts';
 import {
   earlierRestore,
@@ -161,6 +168,12 @@ export const SYSTEMD_SCENARIOS: readonly Scenario[] = [
   ...STEPS.slice(0, -1).map(killedAfter),
   stopAndStart,
   stopOnFullDisk,
+  restoreBackup,
+  rescueBehind,
+  rescueLeftOut,
+  restoreOnWipedHost,
+  restoreKilled('backup.db'),
+  restoreKilled(''),
   restoreTwice,
   restoreAlone,
   lostQuorum,

@@ -12,8 +12,8 @@ import type { Observation } from './observation.ts';
 
 type Stop = DoctorFacts['host']['stop'];
 
-/** The first version has no record, and the second has no marker. The third adds a flag of an install. */
-export const STOP_VERSION = 3;
+/** The first version has no record, and the second has no marker. Later ones add arguments. */
+export const STOP_VERSION = 4;
 
 /** Returns the stop that is in effect. Throws `format.newer`. */
 export function readStop({ host, editedHost = host, data }: Observation): Stop {
