@@ -33,7 +33,7 @@ async function expectRefusal(
   reason: RegExp,
   exitCode = REFUSED,
 ): Promise<void> {
-  const probe = 'ls -di "$DATA_DIR"/* 2>&1; pidof etcd; true';
+  const probe = 'ls -di "$DATA_DIR"/* 2>&1 || true; pidof etcd || true';
   const before = await host.run(probe);
   const { status, stderr } = await operator.enter(host, `etcdkit member ${words} --yes`);
   assert.match(stderr.replaceAll(/\s+/g, ' '), reason);
