@@ -93,6 +93,7 @@ test('messages name only flags that exist', () => {
 const WITHOUT_INPUT = [
   'doctor',
   'member replace',
+  'member restore',
   'member stop',
   'member start',
   'member install',

@@ -81,8 +81,8 @@ const FORMS: Record<string, (folder: string) => string | undefined> = {
   },
 };
 
-/** The servers print no JSON, `member install` needs a host, and `check disk` reads no input. */
-const EXEMPT = ['serve', 'k8s serve', 'member install', 'check disk'];
+/** The servers print no JSON, `member install` and `member restore` need a host, and `check disk` reads no input. */
+const EXEMPT = ['serve', 'k8s serve', 'member install', 'member restore', 'check disk'];
 
 const SAMPLE_INPUT = /\.(?:db|etcd|snap)$|^\/var\/lib\/etcd$/;
 
@@ -174,6 +174,7 @@ test('leaves out only the commands that need a host or a server, or read no data
       'check disk',
       'kv restore',
       'member replace',
+      'member restore',
       'member stop',
       'member start',
       'member install',

@@ -27,6 +27,7 @@ const EXCEPTIONS: Record<string, string> = {
   'backup prune': 'reads only the names in a folder',
   'check disk': 'takes a directory to write to, and reads nothing',
   'member install': 'takes a restored data directory, and acts on the host',
+  'member restore': 'acts on the host, and reads its input with restore',
 };
 
 /** Commands that take another input. They refuse a backup with any exit code but 0. */

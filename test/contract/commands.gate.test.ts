@@ -54,6 +54,7 @@ const EXEMPT = [
   'check disk',
   'kv restore',
   'member replace',
+  'member restore',
   'member stop',
   'member start',
   'member install',
@@ -218,7 +219,15 @@ test('every inspection command has a case', () => {
   assert.deepEqual(
     missing.filter((name) => !isTested(name)),
     // These need a server, a host or a client. `test/oracle/kv-restore.test.ts` checks that the input of the first is unchanged.
-    ['kv restore', 'member replace', 'member stop', 'member start', 'member install', 'k8s serve'],
+    [
+      'kv restore',
+      'member replace',
+      'member restore',
+      'member stop',
+      'member start',
+      'member install',
+      'k8s serve',
+    ],
   );
 });
 

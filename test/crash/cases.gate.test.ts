@@ -31,6 +31,7 @@ const EXEMPT: Readonly<Record<string, string>> = {
   'k8s serve': 'writes only a temporary kubeconfig',
   'member install': 'needs a host, and test/hosts kills it after each step',
   'member replace': 'needs a cluster, and test/hosts kills it after each step',
+  'member restore': 'needs a host, and test/hosts kills it at each step',
   'member start': ONLY_SERVICE,
   'member stop': ONLY_SERVICE,
   serve: 'is covered by server-faults.test.ts, server-power.test.ts and server-kills.test.ts',

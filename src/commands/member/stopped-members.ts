@@ -78,7 +78,9 @@ export function accountFor(old: OldCluster, { stopped: words, gone }: Claims, fa
     });
   }
   const hasRun = ({ id }: Member): boolean => old.unstarted.every((member) => member.id !== id);
-  const missing = old.peers.filter((member) => !stopped.has(member) && !isGone(member) && hasRun(member));
+  const missing = old.peers
+    .toSorted((a, b) => a.name.localeCompare(b.name))
+    .filter((member) => !stopped.has(member) && !isGone(member) && hasRun(member));
   return { stopped: [...stopped.values()], missing };
 }
 

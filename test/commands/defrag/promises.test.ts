@@ -138,6 +138,23 @@ test('defrag keeps a LevelDB that another process opens during the run', NEEDS_L
   );
 });
 
+test(
+  'defrag keeps a LevelDB that another process locks during the run',
+  { skip: NEEDS_LEVELDB.skip || NEEDS_LOCKS.skip },
+  async (t) => {
+    const folder = new Folder(t);
+    await folder.run('convert backup.db --to level -o level');
+    const current = folder.read('level/CURRENT');
+    folder.write('level/LOCK', '');
+    atFirstWrite(folder, () => void folder.lock('level/LOCK'));
+    assert.match(
+      (await folder.run('defrag level --in-place --no-lock', 4)).stderr,
+      /another process has the LevelDB/,
+    );
+    assert.deepEqual(folder.read('level/CURRENT'), current);
+  },
+);
+
 function afterChange(when: string, line: string, code: string, change: (bytes: Buffer) => Buffer): Failure {
   return { when, line, exitCode: 3, code, prepare: (folder) => folder.change('backup.db', change) };
 }

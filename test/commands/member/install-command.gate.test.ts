@@ -1,9 +1,10 @@
 import assert from 'node:assert/strict';
-import { cpSync, mkdirSync, readdirSync } from 'node:fs';
+import { cpSync, globSync, mkdirSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, test, type TestContext } from 'node:test';
 import { memberInstallCommand } from '../../../src/commands/member/install-command.ts';
 import { memberReplaceCommand } from '../../../src/commands/member/replace-command.ts';
+import { memberRestoreCommand } from '../../../src/commands/member/restore-command.ts';
 import { memberStartCommand } from '../../../src/commands/member/start-command.ts';
 import { memberStopCommand } from '../../../src/commands/member/stop-command.ts';
 import { memberInstall, type MemberInstallOptions } from '../../../src/index.ts';
@@ -19,6 +20,7 @@ import { ToolError } from '../../../src/errors.ts';
 import { put } from '../../store/apply/state-machine.ts';
 import { SimulatedMember } from '../../support/simulated-member.ts';
 import { podHost, stageCluster } from './staged-host.ts';
+import { recordService, StagedHost, startMember } from './three-hosts.ts';
 
 const INSTALL = 'member install out/m3.6.etcd --data-dir volume';
 
@@ -42,11 +44,15 @@ const staged =
 const showingDeadline =
   (state: string): SetUp =>
   (directory, t) => {
-    t.mock.method(LocalMember.prototype, 'setDeadline', (durationMs?: number) => {
-      throw new ToolError('member.deadline', `a deadline of ${durationMs} ms`);
-    });
+    showDeadline(t);
     return staged(state)(directory, t);
   };
+
+function showDeadline(t: TestContext): void {
+  t.mock.method(LocalMember.prototype, 'setDeadline', (durationMs?: number) => {
+    throw new ToolError('member.deadline', `a deadline of ${durationMs} ms`);
+  });
+}
 
 /** Ends the command at its first look, and shows how long that would wait for each member. */
 const showingTimeout: SetUp = (_, t) => {
@@ -64,7 +70,7 @@ function withoutTerminal(directory: string, t: TestContext): void {
 
 const STOPPED = 'systemd-member-stopped';
 
-/** Returns the rows for the flags that the four commands share. */
+/** Returns the rows for the flags that the commands share. */
 function planEffects(command: string) {
   const line = `${command} --root $PLACE --timeout 10m`;
   return {
@@ -90,7 +96,45 @@ const showingComparison: SetUp = (_, t) => {
 
 const REPLACE = 'member replace --root $PLACE --timeout 10m --dry-run';
 
+/** Returns a set-up with the first host of three. */
+const oneOfThree =
+  (change: (member: SimulatedMember, host: StagedHost) => unknown = () => {}): SetUp =>
+  async (_, t) => {
+    recordService(t);
+    const [member, host] = [await startMember(t, 1), new StagedHost(t, 1)];
+    await host.setData(member);
+    await change(member, host);
+    return { place: host.root };
+  };
+
+const RESTORE = 'member restore --root $PLACE --gone h2 --gone h3';
+const withoutWal = oneOfThree((_, host) => rmSync(join(host.dataDir, 'member/wal'), { recursive: true }));
+
 const TESTS = [
+  ...flagEffectTests(
+    memberRestoreCommand,
+    {
+      ...planEffects('member restore'),
+      yes: [RESTORE, '--yes', /no terminal/, oneOfThree()],
+      'dry-run': [RESTORE, '--dry-run', /no terminal/, oneOfThree()],
+      deadline: [
+        `${RESTORE} --yes`,
+        '--deadline 7s',
+        /a deadline of 7000 ms/,
+        (directory, t) => (showDeadline(t), oneOfThree()(directory, t)),
+      ],
+      stopped: [`${RESTORE} --dry-run`, '--stopped h3.mistyped', /no receipt/, oneOfThree()],
+      gone: ['member restore --root $PLACE --gone h2 --dry-run', '--gone h3', /^exit 0/, oneOfThree()],
+      'accept-loss': [`${RESTORE} --dry-run`, '--accept-loss', /^exit 0/, withoutWal],
+      async 'allow-missing-keys'(t) {
+        const { place } = (await oneOfThree()('', t))!;
+        await runCommand(`${RESTORE.replace('$PLACE', place!)} --allow-missing-keys --yes`.split(' '));
+        const [record] = globSync(join(place!, 'var/lib/etcdkit/*/*.json'), { exclude: ['**/replaced/*'] });
+        assert.equal(JSON.parse(readFileSync(record!, 'utf8')).install.allowsMissingKeys, true);
+      },
+    },
+    { prepare: withoutTerminal },
+  ),
   ...flagEffectTests(
     memberStopCommand,
     {
@@ -106,6 +150,7 @@ const TESTS = [
       ...planEffects('member replace'),
       compare: [REPLACE, '--compare', /comparison: true/, showingComparison],
       'copy-from': [REPLACE, '--copy-from b', /^exit 0/, staged('diverged')],
+      stopped: [REPLACE, '--stopped h3.mistyped', /no receipt/, staged(STOPPED)],
       standby: [REPLACE, '--standby', /give it a vote/, staged(STOPPED)],
     },
     { prepare: withoutTerminal },

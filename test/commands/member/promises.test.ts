@@ -38,6 +38,7 @@ import {
 } from '../../support/promises.ts';
 import { SimulatedMember } from '../../support/simulated-member.ts';
 import { editFacts, podHost, readState, type Script, stageCluster } from './staged-host.ts';
+import { recordService } from './three-hosts.ts';
 import { scratch } from '../../support/scratch.ts';
 
 const RESTORED = 'out/m3.6.etcd';
@@ -311,19 +312,13 @@ function replaceData(root: string, memberDir: string): void {
   cpSync(memberDir, join(root, HOST_MEMBER), { recursive: true });
 }
 
-/** Replaces the stop and the start of etcd. */
-function stubService(t: TestContext, actions: Partial<Record<'stop' | 'start', () => unknown>>): void {
-  for (const name of ['stop', 'start'] as const)
-    t.mock.method(LocalMember.prototype, name, async () => void actions[name]?.());
-}
-
 test('install stops etcd on the old data, and starts it on the new', async (t) => {
   const folder = await restore(new Folder(t));
   const root = hostWith(folder);
   const old = treeOf(join(root, HOST_MEMBER));
   const seen: Buffer[] = [];
   const see = (): unknown => seen.push(readFileSync(join(root, HOST_MEMBER, 'snap/db')));
-  stubService(t, { stop: see, start: see });
+  recordService(t, { stop: see, start: see });
   await folder.run(`member install ${RESTORED} --root ${root} --yes`);
   assert.deepEqual(seen, [folder.read(DATABASE), folder.read(RESTORED_DATABASE)]);
   const [, kept] = readdirSync(join(root, 'var/lib/etcd')).sort();
@@ -333,7 +328,7 @@ test('install stops etcd on the old data, and starts it on the new', async (t) =
 test('install fails if the start replaces the new data', async (t) => {
   const folder = await restore(new Folder(t));
   const root = hostWith(folder);
-  stubService(t, { start: () => replaceData(root, folder.path('data/member')) });
+  recordService(t, { start: () => replaceData(root, folder.path('data/member')) });
   const { stderr } = await folder.run(`member install ${RESTORED} --root ${root} --yes`, 1);
   assert.match(stderr, /has replaced the installed data/);
 });
@@ -341,7 +336,7 @@ test('install fails if the start replaces the new data', async (t) => {
 test('install and stop --restored notice a write that arrives just before the stop', async (t) => {
   const folder = await rescueBehind(t);
   const root = hostWith(folder, '--name=default');
-  stubService(t, { stop: () => replaceData(root, folder.path('data/member')) });
+  recordService(t, { stop: () => replaceData(root, folder.path('data/member')) });
   for (const verb of ['stop --restored', 'install']) {
     replaceData(root, folder.path('behind/member'));
     await assertRefused(folder, `member ${verb} out/default.etcd --root ${root} --yes`, /has 1 write that/);
@@ -559,6 +554,17 @@ const REPLACEMENTS: ReadonlyArray<[title: string, runs: string[], script: Script
   ],
   ['stops nothing without the right to change the members', [''], { rejected: 'UserList' }, '1: '],
   ['keeps the data if the old member cannot be removed', [''], { rejected: 'MemberRemove' }, '1: stop'],
+  [
+    'keeps the member and the data if the others differ after the stop',
+    [''],
+    {
+      edit({ peers }, events) {
+        if (events.includes('stop'))
+          peers.forEach(({ status }, at) => (status!.hash = { range: '0-12', value: at }));
+      },
+    },
+    '1: stop',
+  ],
   [
     'keeps the member and the data while etcd still runs',
     [''],

@@ -1,0 +1,242 @@
+/** The promises of `member restore` and of its receipts. `test/hosts` runs it with real etcd. */
+import assert from 'node:assert/strict';
+import { mkdirSync, readdirSync, renameSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { test, type TestContext } from 'node:test';
+import { encodeReceipt, parseReceipt } from '../../../src/commands/member/receipt.ts';
+import { put } from '../../store/apply/state-machine.ts';
+import { sealed } from '../../store/database-builder.ts';
+import { runCommand } from '../../support/command.ts';
+import { treeOf } from '../../support/member-copy.ts';
+import { scratch } from '../../support/scratch.ts';
+import type { SimulatedMember } from '../../support/simulated-member.ts';
+import { editFacts, stageCluster } from './staged-host.ts';
+import { NUMBERS, peerUrlOf, recordService, StagedHost, startMember } from './three-hosts.ts';
+
+async function setUp(t: TestContext, ...flags: string[]) {
+  const actions: Parameters<typeof recordService>[1] = {};
+  const events = recordService(t, actions);
+  const members = await Promise.all(NUMBERS.map((number) => startMember(t, number)));
+  const [m1, m2, m3] = members as [SimulatedMember, SimulatedMember, SimulatedMember];
+  const backup = join(scratch(t), 'backup.db');
+  writeFileSync(backup, sealed(await m1.commit()));
+  const [h1, h2, h3] = [new StagedHost(t, 1, ...flags), new StagedHost(t, 2), new StagedHost(t, 3)];
+  await Promise.all([h1.setData(m1), h2.setData(m2), h3.setData(m3)]);
+  const stopOthers = async (): Promise<string> => {
+    const receipts = `--stopped ${await h2.stop()} --stopped ${await h3.stop()}`;
+    events.length = 0;
+    return receipts;
+  };
+  const assertRefused = async (words: string, reason: RegExp, exitCode = 4): Promise<void> => {
+    const before = treeOf(h1.dataDir);
+    events.length = 0;
+    const result = await h1.run(`restore --yes ${words}`.trim());
+    assert.match(result.stderr, reason);
+    assert.deepEqual([result.exitCode, events, treeOf(h1.dataDir)], [exitCode, [], before]);
+  };
+  const listKeys = async (): Promise<string> => (await runCommand(['kv', 'ls', h1.dataDir, '--json'])).stdout;
+  return { m1, m2, m3, h1, h2, h3, backup, events, actions, stopOthers, assertRefused, listKeys };
+}
+
+test('changes nothing, and prints the steps, while an old member has neither a receipt nor --gone', async (t) => {
+  const { h2, backup, assertRefused } = await setUp(t);
+  await assertRefused(
+    backup,
+    /h2 and h3 must stop first.*member stop.*member restore \S+ .*--stopped RECEIPT-OF-h2/,
+  );
+  await assertRefused(`--stopped ${await h2.stop()}`, /but h3 must stop first/);
+  await assertRefused('--gone h2 --gone h4', /h4 names no old member/, 2);
+  truncateSync(backup, 5000);
+  await assertRefused(backup, /truncated/, 3);
+});
+
+test('writes a backup before it stops etcd, keeps the old data, and prints the joins', async (t) => {
+  const { m1, h1, backup, events, actions, stopOthers, listKeys } = await setUp(t);
+  m1.apply(put('later'));
+  await h1.setData(m1);
+  const [old, receipts] = [treeOf(join(h1.dataDir, 'member')), await stopOthers()];
+  assert.equal((await h1.run(`restore ${backup} ${receipts} --dry-run`)).exitCode, 0);
+  assert.deepEqual([events, readdirSync(h1.dataDir)], [[], ['member']]);
+  actions.stop = () => events.push(...readdirSync(h1.dataDir));
+  const { exitCode, stdout, stderr } = await h1.run(`restore ${backup} ${receipts} --yes`);
+  assert.equal(exitCode, 0, stderr);
+  assert.match(stderr, /gives up 1 write after revision 2/);
+  assert.deepEqual(events, ['stop', 'member', 'member.etcdkit-new', 'restore.etcdkit-new', 'start']);
+  const joins = Array.from(
+    stdout.matchAll(/member replace --copy-from h1 (--stopped \S+)$/gm),
+    ([, flag]) => flag,
+  );
+  assert.equal(joins.join(' '), receipts);
+  const [, kept, ...others] = readdirSync(h1.dataDir).sort();
+  assert.deepEqual([treeOf(join(h1.dataDir, kept!)), others], [old, []]);
+  assert.doesNotMatch(await listKeys(), /later/);
+
+  // The record of the unfinished start is still there, because no etcd has run.
+  const restored = treeOf(h1.dataDir);
+  actions.stop = () => assert.fail('a second run must not restore again');
+  await h1.run(`restore ${backup} ${receipts} --yes`);
+  assert.deepEqual(treeOf(h1.dataDir), restored);
+});
+
+test('a rescue stops etcd first, and so has its last write', async (t) => {
+  const { m1, h1, actions, stopOthers, listKeys } = await setUp(t);
+  const receipts = await stopOthers();
+  actions.stop = async () => {
+    delete actions.stop;
+    m1.append(put('last'));
+    await h1.setData(m1, { commit: m1.lastIndex - 1 });
+  };
+  const { exitCode, stderr } = await h1.run(`restore ${receipts} --yes`);
+  assert.equal(exitCode, 0, stderr);
+  assert.match(await listKeys(), /common[^]*last/);
+});
+
+test('puts the WAL into its separate directory', async (t) => {
+  const { h1, stopOthers } = await setUp(t, '--wal-dir=/var/lib/etcd/wal');
+  renameSync(join(h1.dataDir, 'member/wal'), join(h1.dataDir, 'wal'));
+  const { exitCode, stderr } = await h1.run(`restore ${await stopOthers()} --yes`);
+  assert.equal(exitCode, 0, stderr);
+  assert.ok(!readdirSync(join(h1.dataDir, 'member')).includes('wal'));
+  const verified = await runCommand(['verify', h1.dataDir, '--wal-dir', join(h1.dataDir, 'wal')]);
+  assert.equal(verified.exitCode, 0, verified.stdout);
+});
+
+test('a rescue is sent to a host that is ahead, and only --gone waives that', async (t) => {
+  const { m3, h1, h2, h3, stopOthers, assertRefused } = await setUp(t);
+  m3.append(put('acknowledged'));
+  await h3.setData(m3, { commit: m3.lastIndex - 1 });
+  await assertRefused(
+    `${await stopOthers()} --accept-loss`,
+    /h3 has later writes.*member stop.*on the host of h3/,
+  );
+  assert.equal((await h1.run(`restore --stopped ${await h2.stop()} --gone h3 --dry-run`)).exitCode, 0);
+});
+
+test('an overwritten entry of an earlier term is no loss, but another committed one is', async (t) => {
+  const { m1, m3, h1, h3, stopOthers, assertRefused } = await setUp(t);
+  const commit = m3.lastIndex;
+  for (const key of ['a', 'b', 'c']) m3.append(put(key));
+  await h3.setData(m3, { commit });
+  m1.term++;
+  m1.apply(put('of the next leader'));
+  await h1.setData(m1);
+  assert.equal((await h1.run(`restore ${await stopOthers()} --dry-run`)).exitCode, 0);
+  await h3.setData(m3);
+  await assertRefused(await stopOthers(), /h3 has data of another history/);
+});
+
+type Site = Awaited<ReturnType<typeof setUp>>;
+
+const DOUBTS: ReadonlyArray<[when: string, reason: RegExp, prepare: (site: Site) => Promise<unknown>]> = [
+  ['another cluster id', /h3 has data of another history/, ({ h3, m3 }) => h3.setData(m3, { clusterId: 9n })],
+  [
+    'another write at the same place',
+    /h3 has data of another history/,
+    async ({ h1, h3, m1, m3 }) => {
+      m1.apply(put('one'));
+      m3.apply(put('other'));
+      await Promise.all([h1.setData(m1), h3.setData(m3)]);
+    },
+  ],
+  [
+    'a write that this WAL has purged',
+    /h3 may have later writes/,
+    async ({ h1, m1 }) => {
+      m1.apply(put('a'), put('b'), put('c'));
+      await h1.setData(m1, { firstIndex: m1.lastIndex - 1 });
+    },
+  ],
+  [
+    'a lost WAL',
+    /h3 may have later writes/,
+    async ({ h3 }) => rmSync(join(h3.dataDir, 'member/wal'), { recursive: true }),
+  ],
+];
+
+for (const [when, reason, prepare] of DOUBTS)
+  test(`a rescue needs --accept-loss for a receipt with ${when}`, async (t) => {
+    const site = await setUp(t);
+    await prepare(site);
+    const receipts = await site.stopOthers();
+    await site.assertRefused(receipts, reason);
+    const { exitCode, stdout } = await site.h1.run(`restore ${receipts} --accept-loss --dry-run`);
+    assert.deepEqual([exitCode, reason.test(stdout)], [0, true]);
+  });
+
+test('refuses a receipt that is old, mistyped, its own, or of another cluster', async (t) => {
+  const { h1, h2, assertRefused } = await setUp(t);
+  const receipt = await h2.stop();
+  const parsed = parseReceipt(receipt);
+  const stranger = new StagedHost(t, 4);
+  await stranger.setData(await startMember(t, 4), { clusterId: 9n });
+  for (const [word, reason, exitCode] of [
+    [encodeReceipt({ ...parsed, timeMs: parsed.timeMs - 3_660_000 }), /older than an hour/, 4],
+    [await h1.stop(), /that of this host/, 4],
+    [await stranger.stop(), /of another cluster/, 4],
+    [receipt.replace('h2', 'h3'), /mistyped/, 2],
+    [receipt.slice(0, -1), /mistyped/, 2],
+    [`${receipt} --stopped ${receipt}`, /two receipts/, 2],
+  ] as const)
+    await assertRefused(`--gone h3 --stopped ${word}`, reason, exitCode);
+});
+
+test('refuses while an old member answers, whatever its receipt or --gone says', async (t) => {
+  const { backup, stopOthers, assertRefused } = await setUp(t);
+  const receipts = await stopOthers();
+  editFacts(t, (facts) => (facts.peers = [{ url: peerUrlOf(3), reach: 'untrusted', members: [] }]));
+  for (const words of [receipts, '--gone h2 --gone h3'])
+    await assertRefused(`${backup} ${words}`, /h3 still runs/);
+});
+
+test('a host without data counts the members of its settings and of the backup, and rescues no kept copy', async (t) => {
+  for (const flags of [[], [`--initial-cluster=h1=${peerUrlOf(1)}`]]) {
+    const { h1, backup, assertRefused } = await setUp(t, ...flags);
+    renameSync(join(h1.dataDir, 'member'), join(h1.dataDir, 'member.old-20200101T000000'));
+    await assertRefused('--gone h2 --gone h3', /it has no keys/);
+    rmSync(h1.dataDir, { recursive: true });
+    mkdirSync(h1.dataDir, { mode: 0o700 });
+    await assertRefused(backup, /unknown which writes.* h2 and h3 must stop first/);
+    const out = join(backup, '../out');
+    await runCommand(['restore', backup, '--all-members', out, '--initial-cluster', `h1=${peerUrlOf(1)}`]);
+    assert.match((await h1.run(`install ${out}/h1.etcd --dry-run`)).stderr, /leaves out h2 and h3/);
+    t.mock.restoreAll();
+  }
+});
+
+test('install refuses a rescue over the keys of another history', async (t) => {
+  const { m3, h1, h3, backup } = await setUp(t);
+  const out = join(backup, '../out');
+  await runCommand(['restore', h1.dataDir, '--all-members', out]);
+  await h3.setData(m3, { clusterId: 9n });
+  assert.match((await h3.run(`install ${out}/h3.etcd --dry-run`)).stderr, /keys of another history/);
+  assert.equal((await h3.run(`install ${out}/h3.etcd --dry-run --accept-loss`)).exitCode, 0);
+});
+
+test('names the root password before any stop, if the data has users', async (t) => {
+  const { m1, h1, assertRefused } = await setUp(t);
+  m1.apply(
+    { authUserAdd: { name: 'root', options: { noPassword: true } } },
+    { authRoleAdd: { name: 'root' } },
+    { authUserGrantRole: { user: 'root', role: 'root' } },
+    { authEnable: {} },
+  );
+  await h1.setData(m1);
+  await assertRefused('', /root password.*edit --password.*member stop/);
+});
+
+test('a join refuses the receipt of another host, and data that has changed since its own', async (t) => {
+  const { m3, h2, h3 } = await setUp(t);
+  const [other, own] = [await h2.stop(), await h3.stop()];
+  t.mock.restoreAll();
+  const edit = ({ settings }: { settings: { peerUrls: string[] } }): void =>
+    void settings.peerUrls.unshift(peerUrlOf(3));
+  const events = await stageCluster(t, 'systemd-wiped-member', { edit });
+  const join = (receipt: string) =>
+    h3.run(`replace --copy-from h1 --stopped ${receipt} --timeout=10m --dry-run`);
+  assert.equal((await join(own)).exitCode, 0);
+  assert.match((await join(other)).stderr, /of another host, h2/);
+  m3.apply(put('since'));
+  await h3.setData(m3);
+  const { exitCode, stderr } = await join(own);
+  assert.deepEqual([exitCode, /changed since the receipt/.test(stderr), events], [4, true, []]);
+});
