@@ -139,7 +139,8 @@ export async function countOldMembers(
     if (initial.has(name))
       further.push(...Array.from(initial, ([other, peerUrls]) => toMember({ name: other, peerUrls })));
   }
-  const peers = [...old.peers];
+  // Without its WAL, the data does not show which row is its own.
+  const peers = old.peers.filter(({ peerUrls }) => !haveCommonUrl(peerUrls, ownUrls));
   for (const candidate of further.filter(({ peerUrls }) => peerUrls.length > 0))
     if (
       ![ownUrls, ...peers.map(({ peerUrls }) => peerUrls)].some((urls) =>

@@ -13,7 +13,6 @@ import { OpenedInput } from '../../input/input.ts';
 import { openRunningCopy } from '../../output/capture/running-copy.ts';
 import { knownVersion } from '../../store/versions.ts';
 import { restoreCommand } from '../restore/command.ts';
-import type { SourceFacts } from '../restore/request.ts';
 import type { RestoreResult } from '../restore/result.ts';
 import { STAGING_NAME } from './exchange.ts';
 import type { LocalMember } from './local-member.ts';
@@ -27,6 +26,11 @@ export interface DataRequest {
   receipts: readonly Receipt[];
   acceptLoss: boolean | undefined;
   isDryRun: boolean;
+}
+
+interface SourceFacts {
+  source: SourceRecord;
+  isAuthEnabled: boolean;
 }
 
 export interface RestoredData extends SourceFacts {

@@ -81,11 +81,6 @@ export interface RestoreCommandLine {
   repeat(until: Until | undefined): ShellText;
 }
 
-export interface SourceFacts {
-  source: SourceRecord;
-  isAuthEnabled: boolean;
-}
-
 /** The settings that only a command passes: `restore` itself, or one that is built from it. */
 export interface RestoreCaller extends Partial<RestoreCommandLine> {
   /** Whether the result is only tried out. The host is then ignored, and authentication is off. Users and roles are kept. */
@@ -98,7 +93,7 @@ export interface RestoreCaller extends Partial<RestoreCommandLine> {
     old: OldPaths | undefined;
     /** The highest revision of each other old member that has a receipt, if that gives one. */
     stoppedRevisions: ReadonlyArray<number | undefined>;
-    onSource(facts: SourceFacts): void;
+    onSource(facts: { source: SourceRecord; isAuthEnabled: boolean }): void;
   };
   /** Receives the files that the input includes. */
   onIncluded?: (files: IncludedOutput['files']) => void;

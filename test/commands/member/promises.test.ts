@@ -17,7 +17,6 @@ import { memberInstall } from '../../../src/index.ts';
 import { lockExclusive } from '../../../src/base/fs/lock.ts';
 import { copyBeside, moveDataAside, putInPlace } from '../../../src/commands/member/exchange.ts';
 import { assertUnwritten, readRestoredDirectory } from '../../../src/commands/member/install-checks.ts';
-import { LocalMember } from '../../../src/commands/member/local-member.ts';
 import { findOldData } from '../../../src/commands/member/old-data.ts';
 import { plainContext } from '../../../src/context.ts';
 import { internalRaftRequest } from '../../../src/format/proto/rpcpb.ts';

@@ -1,6 +1,6 @@
 /** The promises of `member restore` and of its receipts. `test/hosts` runs it with real etcd. */
 import assert from 'node:assert/strict';
-import { mkdirSync, readdirSync, renameSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
+import { globSync, mkdirSync, readdirSync, renameSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { encodeReceipt, parseReceipt } from '../../../src/commands/member/receipt.ts';
@@ -144,6 +144,8 @@ const DOUBTS: ReadonlyArray<[when: string, reason: RegExp, prepare: (site: Site)
     async ({ h1, m1 }) => {
       m1.apply(put('a'), put('b'), put('c'));
       await h1.setData(m1, { firstIndex: m1.lastIndex - 1 });
+      // The simulated raft snapshot lists another member.
+      rmSync(globSync(join(h1.dataDir, 'member/snap/*.snap'))[0]!);
     },
   ],
   [
@@ -159,8 +161,8 @@ for (const [when, reason, prepare] of DOUBTS)
     await prepare(site);
     const receipts = await site.stopOthers();
     await site.assertRefused(receipts, reason);
-    const { exitCode, stdout } = await site.h1.run(`restore ${receipts} --accept-loss --dry-run`);
-    assert.deepEqual([exitCode, reason.test(stdout)], [0, true]);
+    const { exitCode, stdout, stderr } = await site.h1.run(`restore ${receipts} --accept-loss --dry-run`);
+    assert.deepEqual([exitCode, reason.test(stdout)], [0, true], stderr);
   });
 
 test('refuses a receipt that is old, mistyped, its own, or of another cluster', async (t) => {
@@ -183,7 +185,7 @@ test('refuses a receipt that is old, mistyped, its own, or of another cluster', 
 test('refuses while an old member answers, whatever its receipt or --gone says', async (t) => {
   const { backup, stopOthers, assertRefused } = await setUp(t);
   const receipts = await stopOthers();
-  editFacts(t, (facts) => (facts.peers = [{ url: peerUrlOf(3), reach: 'untrusted', members: [] }]));
+  editFacts(t, (facts) => (facts.peers = [{ url: peerUrlOf(3), reach: 'expired', members: [] }]));
   for (const words of [receipts, '--gone h2 --gone h3'])
     await assertRefused(`${backup} ${words}`, /h3 still runs/);
 });
