@@ -4,7 +4,7 @@ import { test, type TestContext } from 'node:test';
 import { describeMissingMount, findMissingMount } from '../../src/host/mounts.ts';
 import { Root } from '../../src/host/root.ts';
 import { plainContext } from '../../src/context.ts';
-import { prepareHost } from '../../src/commands/restore/host.ts';
+import { prepareHost } from '../../src/commands/restore/host/host.ts';
 import { diagnoseRoot } from '../support/doctor-facts.ts';
 import { hostTree } from '../support/host-trees.ts';
 import { needsLinux } from '../support/needs.ts';

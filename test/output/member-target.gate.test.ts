@@ -18,7 +18,7 @@ import { RefusedError, UsageError } from '../../src/errors.ts';
 import { plainContext } from '../../src/context.ts';
 import type { RestoreRequest } from '../../src/commands/restore/request.ts';
 import { restoreSnapshot } from '../../src/commands/restore/restore.ts';
-import type { PageLayout } from '../../src/commands/restore/database.ts';
+import type { PageLayout } from '../../src/commands/restore/write/database.ts';
 import { assertFree, assertSpace, spaceNeeds } from '../../src/output/member-target.ts';
 import { faultyDisk, hastyDisk } from '../support/faulty-disk.ts';
 import { fixture } from '../support/fixtures.ts';

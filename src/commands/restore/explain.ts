@@ -6,7 +6,7 @@ import { CorruptError, ToolError } from '../../errors.ts';
 import { findFileCause } from '../../input/file-cause.ts';
 import type { OpenedInput } from '../../input/input.ts';
 import { hintSteps, step } from '../../base/text/step.ts';
-import type { RequiredDigest } from './source.ts';
+import type { RequiredDigest } from './write/source.ts';
 
 /** Replaces an error by its likely cause: a file that has changed, or for a wrong membership a wrong SHA-256. */
 export async function findLikelyCause(error: unknown, digest: RequiredDigest): Promise<unknown> {

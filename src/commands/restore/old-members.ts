@@ -17,7 +17,7 @@ import { decodeSchema, type SchemaState } from '../../store/schema/state.ts';
 import { TRAITS } from '../../store/versions.ts';
 import { readMemberSummary } from '../../datadir/summary.ts';
 import { isDataError } from '../../errors.ts';
-import type { SnapshotFacts } from './source.ts';
+import type { SnapshotFacts } from './write/source.ts';
 
 export interface OldMembers {
   path: string;

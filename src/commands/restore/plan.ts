@@ -20,9 +20,9 @@ import {
   resolveLearners,
   takesMembers,
 } from './cluster.ts';
-import type { RowChanges } from './database.ts';
-import { type EditPlan, planEdits } from './edits.ts';
-import { findServices } from './next-steps.ts';
+import type { RowChanges } from './write/database.ts';
+import { type EditPlan, planEdits } from './write/edits.ts';
+import { findServices } from './host/next-steps.ts';
 import {
   findUnstarted,
   isBehind,
@@ -34,7 +34,7 @@ import {
   withoutMembers,
 } from './old-members.ts';
 import type { HostService, RestoreRequest } from './request.ts';
-import type { RestoreSource } from './restore-source.ts';
+import type { RestoreSource } from './write/restore-source.ts';
 import { logPaths } from './upstream-log.ts';
 
 interface RestoreStart extends NewCluster {

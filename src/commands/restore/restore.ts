@@ -23,21 +23,21 @@ import { assertOriginKnown, originJson } from '../../store/schema/origin.ts';
 import { assertOutside } from '../../output/path.ts';
 import { describeLosses, describeRecovery, verdictJson } from '../../recovery/recover-summary.ts';
 import { type NewCluster, requestedBump } from './cluster.ts';
-import { rehearse, writeDatabases } from './database.ts';
-import { describeSource } from './describe-source.ts';
+import { rehearse, writeDatabases } from './write/database.ts';
+import { describeSource } from './write/describe-source.ts';
 import { assertOptionsApply, openInputRecovery } from './directory.ts';
 import { afterFailedRecovery, explainDamage, findLikelyCause, isInputDamage } from './explain.ts';
-import { assertIncludedFree } from './included.ts';
+import { assertIncludedFree } from './write/included.ts';
 import { findUnstarted, withoutMembers } from './old-members.ts';
 import { planGivenTargets, planRestore } from './plan.ts';
-import type { RestoreSource } from './restore-source.ts';
+import type { RestoreSource } from './write/restore-source.ts';
 import { readRequest, type RestoreCaller, type RestoreOptions, type RestoreRequest } from './request.ts';
 import type { RestoreResult } from './result.ts';
-import { readFacts, RequiredDigest, type SnapshotFacts } from './source.ts';
+import { readFacts, RequiredDigest, type SnapshotFacts } from './write/source.ts';
 import { assertSpace, pickFirstTarget } from '../../output/member-target.ts';
 import { listSteps, renderList } from '../../base/text/step.ts';
 import { assertPointFor } from '../../ui/until.ts';
-import { rehearsePlan, stageAndCommit } from './stage.ts';
+import { rehearsePlan, stageAndCommit } from './write/stage.ts';
 import { summarizeRestore } from './summary.ts';
 import { logPaths } from './upstream-log.ts';
 
@@ -88,18 +88,18 @@ export async function restoreOnHost(
   options: RestoreRequest,
   context: Context,
 ): Promise<RestoreResult> {
-  const { prepareHost } = await import('./host.ts');
+  const { prepareHost } = await import('./host/host.ts');
   const includedFolder = 'allMembers' in options.target ? options.target.allMembers : undefined;
   const prepared = await prepareHost({ ...options, includedFolder }, context);
   if (Array.isArray(prepared)) {
     const result = await restoreSnapshot(path, { ...options, includedFolder, services: prepared }, context);
     if (!result.kubernetes) return result;
-    const { compareWithHost } = await import('./kubernetes.ts');
+    const { compareWithHost } = await import('./host/kubernetes.ts');
     result.warnings.push(...compareWithHost(result.kubernetes, options.root));
-    const { prepareNewNode } = await import('./new-node.ts');
+    const { prepareNewNode } = await import('./host/new-node.ts');
     return { ...result, steps: (await prepareNewNode(result, options, context)) ?? result.steps };
   }
-  const { handOver } = await import('./handover.ts');
+  const { handOver } = await import('./host/handover.ts');
   return await handOver(path, prepared, context, (request) => restoreSnapshot(path, request, context));
 }
 
@@ -170,7 +170,7 @@ async function restoreRecovered(input: OpenedInput, options: RestoreRequest): Pr
   const member = input.isUnpacked || !input.isDirectory ? undefined : input.path;
   const owner =
     options.owner ?? ('allMembers' in target ? undefined : inheritedOwner(member, firstTarget.dataDir));
-  const { recoveredSource } = await import('./recovered.ts');
+  const { recoveredSource } = await import('./write/recovered.ts');
   const source = await recoveredSource(input, recovery);
   const given = await planGivenTargets(source.path, options, context);
   const report = await restoreSource(source, { ...options, owner, given, began }, context);

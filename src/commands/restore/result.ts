@@ -9,9 +9,15 @@ import type { SchemaState } from '../../store/schema/state.ts';
 import { compareMinor, parseVersion, type Version } from '../../store/versions.ts';
 import type { Member } from '../../format/proto/member-json.ts';
 import type { Bump } from './bump.ts';
-import type { DatabaseResult, PageLayout } from './database.ts';
-import { endsDowngrade } from './edits.ts';
-import { ctlCommand, findOwnService, neededFlags, planNextSteps, type PlannedMember } from './next-steps.ts';
+import type { DatabaseResult, PageLayout } from './write/database.ts';
+import { endsDowngrade } from './write/edits.ts';
+import {
+  ctlCommand,
+  findOwnService,
+  neededFlags,
+  planNextSteps,
+  type PlannedMember,
+} from './host/next-steps.ts';
 import type { OldMembers } from './old-members.ts';
 import {
   choiceNotes,
@@ -21,7 +27,7 @@ import {
   otherUrlWarnings,
   peerUrlNotes,
   startWarnings,
-} from './pitfalls.ts';
+} from './host/pitfalls.ts';
 import type { HostService } from './request.ts';
 import type { SpaceNeed } from '../../output/member-target.ts';
 import { renderList, type Sentence, step, type Step } from '../../base/text/step.ts';

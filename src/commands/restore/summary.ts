@@ -2,9 +2,9 @@
 import { spaceNeeds, locateWalDir } from '../../output/member-target.ts';
 import { TRAITS } from '../../store/versions.ts';
 import { hasOwnDefaults, isWholeCluster, takesMembers } from './cluster.ts';
-import type { DatabaseResult } from './database.ts';
-import { isRescue } from './describe-source.ts';
-import { listIncludedPaths } from './included.ts';
+import type { DatabaseResult } from './write/database.ts';
+import { isRescue } from './write/describe-source.ts';
+import { listIncludedPaths } from './write/included.ts';
 import type { RestorePlan } from './plan.ts';
 import type { RestoreRequest } from './request.ts';
 import { makeResult, type RestoreResult } from './result.ts';

@@ -4,7 +4,7 @@ import type { Context } from '../../context.ts';
 import type { RestoredCluster } from '../../datadir/cluster-plan.ts';
 import type { Version } from '../../store/versions.ts';
 import type { Bump } from './bump.ts';
-import type { SnapshotFacts } from './source.ts';
+import type { SnapshotFacts } from './write/source.ts';
 import { type MemberTarget, locateSnapDir, locateWalDir } from '../../output/member-target.ts';
 
 /** Default mmap size of etcdutl, which it logs. */

@@ -1,22 +1,22 @@
 /** Carries out the plan of a restore. All files are staged and verified, then committed with the database last. */
 import { dirname, join, resolve } from 'node:path';
-import { isDirectory } from '../../base/fs/directory.ts';
-import { type Disk, type Owner, writeSynced } from '../../base/fs/disk.ts';
-import { ownedDisk, readOwner } from '../../base/fs/ownership.ts';
-import { commit, type StagedDirectory, stagedList, stageWithin } from '../../base/fs/staging.ts';
-import type { Context } from '../../context.ts';
-import { encodeSourceRecord, SOURCE_RECORD_NAME } from '../../datadir/source-record.ts';
-import { DATABASE_NAME, RANDOM_TOKEN_NAME } from '../../format/datadir.ts';
-import { assertWritable, locateSnapDir, locateWalDir } from '../../output/member-target.ts';
-import { hasOwnDefaults, type Local } from './cluster.ts';
+import { isDirectory } from '../../../base/fs/directory.ts';
+import { type Disk, type Owner, writeSynced } from '../../../base/fs/disk.ts';
+import { ownedDisk, readOwner } from '../../../base/fs/ownership.ts';
+import { commit, type StagedDirectory, stagedList, stageWithin } from '../../../base/fs/staging.ts';
+import type { Context } from '../../../context.ts';
+import { encodeSourceRecord, SOURCE_RECORD_NAME } from '../../../datadir/source-record.ts';
+import { DATABASE_NAME, RANDOM_TOKEN_NAME } from '../../../format/datadir.ts';
+import { assertWritable, locateSnapDir, locateWalDir } from '../../../output/member-target.ts';
+import { hasOwnDefaults, type Local } from '../cluster.ts';
 import type { DatabaseOutput } from './copies.ts';
 import type { DatabaseResult } from './database.ts';
 import { describeSource } from './describe-source.ts';
 import { stageIncluded } from './included.ts';
 import { writeMemberFiles } from './member.ts';
-import type { RestorePlan } from './plan.ts';
-import type { RestoreRequest } from './request.ts';
-import { logChanges } from './upstream-log.ts';
+import type { RestorePlan } from '../plan.ts';
+import type { RestoreRequest } from '../request.ts';
+import { logChanges } from '../upstream-log.ts';
 
 /** Runs all checks without writing. */
 export async function rehearsePlan({ source, changes, locals }: RestorePlan): Promise<DatabaseResult> {

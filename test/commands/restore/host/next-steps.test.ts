@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { option } from '../../../src/base/text/shell.ts';
-import type { HostService } from '../../../src/commands/restore/request.ts';
-import { planNextSteps } from '../../../src/commands/restore/next-steps.ts';
+import { option } from '../../../../src/base/text/shell.ts';
+import type { HostService } from '../../../../src/commands/restore/request.ts';
+import { planNextSteps } from '../../../../src/commands/restore/host/next-steps.ts';
 
 type Restored = Parameters<typeof planNextSteps>[0];
 

@@ -6,14 +6,14 @@
 import { createHash } from 'node:crypto';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { isDirectory, nearestExisting, resolveLinks } from '../../base/fs/directory.ts';
-import { commit, type StagedDirectory, stagedList, stageWithin } from '../../base/fs/staging.ts';
-import { temporaryPath } from '../../base/fs/temporary-name.ts';
-import { argument, joinedOption, sh, type ShellPart } from '../../base/text/shell.ts';
-import { Pacer } from '../../base/work/pacer.ts';
-import { RefusedError } from '../../errors.ts';
-import { BoltFile } from '../../format/bolt/file.ts';
-import { MEMBER_DIRECTORY, WAL_DIRECTORY } from '../../format/datadir.ts';
+import { isDirectory, nearestExisting, resolveLinks } from '../../../base/fs/directory.ts';
+import { commit, type StagedDirectory, stagedList, stageWithin } from '../../../base/fs/staging.ts';
+import { temporaryPath } from '../../../base/fs/temporary-name.ts';
+import { argument, joinedOption, sh, type ShellPart } from '../../../base/text/shell.ts';
+import { Pacer } from '../../../base/work/pacer.ts';
+import { RefusedError } from '../../../errors.ts';
+import { BoltFile } from '../../../format/bolt/file.ts';
+import { MEMBER_DIRECTORY, WAL_DIRECTORY } from '../../../format/datadir.ts';
 import {
   RANCHER_UNITS,
   rancherControl,
@@ -22,24 +22,24 @@ import {
   rancherServerDirectory,
   readRancherSetting,
   readRancherToken,
-} from '../../host/readers/rancher.ts';
-import type { Root } from '../../host/root.ts';
-import { stopCommands } from '../../host/service.ts';
-import type { Context } from '../../context.ts';
-import { memberDatabasePath } from '../../datadir/paths.ts';
-import { hasMemberData, readMemberSummary } from '../../datadir/summary.ts';
-import { BoltView } from '../../store/backend/bolt-view.ts';
-import { type Database, openDatabase } from '../../store/database.ts';
-import { KeyDirectory } from '../../store/mvcc/key-directory.ts';
-import { boltSource } from '../../store/rewrite.ts';
-import { knownVersion, type Version } from '../../store/versions.ts';
-import { OutputFile } from '../../output/file.ts';
-import { writeBackup } from '../../output/write-backup.ts';
-import { step, type Step } from '../../base/text/step.ts';
-import { removeTree } from '../../base/fs/remove-tree.ts';
-import { BOOTSTRAP_PREFIX, TOKEN_HASH_DIGITS } from '../../format/kube/registry.ts';
-import type { RestoreRequest } from './request.ts';
-import type { RestoreResult } from './result.ts';
+} from '../../../host/readers/rancher.ts';
+import type { Root } from '../../../host/root.ts';
+import { stopCommands } from '../../../host/service.ts';
+import type { Context } from '../../../context.ts';
+import { memberDatabasePath } from '../../../datadir/paths.ts';
+import { hasMemberData, readMemberSummary } from '../../../datadir/summary.ts';
+import { BoltView } from '../../../store/backend/bolt-view.ts';
+import { type Database, openDatabase } from '../../../store/database.ts';
+import { KeyDirectory } from '../../../store/mvcc/key-directory.ts';
+import { boltSource } from '../../../store/rewrite.ts';
+import { knownVersion, type Version } from '../../../store/versions.ts';
+import { OutputFile } from '../../../output/file.ts';
+import { writeBackup } from '../../../output/write-backup.ts';
+import { step, type Step } from '../../../base/text/step.ts';
+import { removeTree } from '../../../base/fs/remove-tree.ts';
+import { BOOTSTRAP_PREFIX, TOKEN_HASH_DIGITS } from '../../../format/kube/registry.ts';
+import type { RestoreRequest } from '../request.ts';
+import type { RestoreResult } from '../result.ts';
 
 /** The settings that decide the directory, the name and the peer URL of the member. */
 const IDENTITY_SETTINGS = ['config', 'data-dir', 'node-name', 'node-ip', 'flannel-iface'] as const;

@@ -1,18 +1,18 @@
 /** The edits that prepare a database for a new cluster: members, WAL start, target schema and revision bump. */
-import { formatId } from '../../format/ids.ts';
-import { encodeConfState, encodeMember } from '../../format/proto/member-json.ts';
-import { plannedConfState, type RestoredCluster } from '../../datadir/cluster-plan.ts';
-import { RESTORE_TERM } from '../../datadir/start.ts';
-import { encodeMark, SCHEDULED_KEY } from '../../store/mvcc/marks.ts';
-import { encodeRevision } from '../../store/mvcc/record.ts';
-import type { Edits } from '../../store/rewrite.ts';
-import { CLUSTER_VERSION, DOWNGRADE } from '../../store/schema/buckets.ts';
-import { editsOf, mergeEdits, planMigration, setRow } from '../../store/schema/migrate.ts';
-import { ORIGIN_KEY } from '../../store/schema/origin.ts';
-import { encodeIndex } from '../../store/schema/rows.ts';
-import type { SchemaState } from '../../store/schema/state.ts';
-import { compareMinor, parseVersion, TRAITS, type Version } from '../../store/versions.ts';
-import type { Bump } from './bump.ts';
+import { formatId } from '../../../format/ids.ts';
+import { encodeConfState, encodeMember } from '../../../format/proto/member-json.ts';
+import { plannedConfState, type RestoredCluster } from '../../../datadir/cluster-plan.ts';
+import { RESTORE_TERM } from '../../../datadir/start.ts';
+import { encodeMark, SCHEDULED_KEY } from '../../../store/mvcc/marks.ts';
+import { encodeRevision } from '../../../store/mvcc/record.ts';
+import type { Edits } from '../../../store/rewrite.ts';
+import { CLUSTER_VERSION, DOWNGRADE } from '../../../store/schema/buckets.ts';
+import { editsOf, mergeEdits, planMigration, setRow } from '../../../store/schema/migrate.ts';
+import { ORIGIN_KEY } from '../../../store/schema/origin.ts';
+import { encodeIndex } from '../../../store/schema/rows.ts';
+import type { SchemaState } from '../../../store/schema/state.ts';
+import { compareMinor, parseVersion, TRAITS, type Version } from '../../../store/versions.ts';
+import type { Bump } from '../bump.ts';
 import type { SnapshotFacts } from './source.ts';
 
 export interface EditPlan {

@@ -1,10 +1,10 @@
 /** The rows from which a restore writes its members: those of a backup, or the result of a recovery. */
-import type { Member } from '../../format/proto/member-json.ts';
+import type { Member } from '../../../format/proto/member-json.ts';
 import type { DatabaseOutputs } from './copies.ts';
 import type { DatabaseResult, RowChanges } from './database.ts';
-import type { OldPaths } from './old-members.ts';
-import type { OldRevision } from '../../inspect/old-revision.ts';
-import type { RestoreResult } from './result.ts';
+import type { OldPaths } from '../old-members.ts';
+import type { OldRevision } from '../../../inspect/old-revision.ts';
+import type { RestoreResult } from '../result.ts';
 import type { SnapshotFacts } from './source.ts';
 
 export interface RestoreSource {

@@ -1,18 +1,18 @@
 /** The steps that an operator takes after a restore. They name a service of this host only if it runs one of the members. */
 import { isIP } from 'node:net';
 import { basename, join, resolve } from 'node:path';
-import { humanizeBytes, joinWithAnd } from '../../base/text/humanize.ts';
-import { argument, copyOverSsh, option, overSsh, sh, type ShellText } from '../../base/text/shell.ts';
-import { mayHaveName } from '../../datadir/membership.ts';
-import { formatId } from '../../format/ids.ts';
-import type { Member } from '../../format/proto/member-json.ts';
-import { isLoopbackUrl } from '../../format/urls.ts';
-import { DEFAULT_QUOTA } from '../../datadir/start.ts';
-import { compareVersions, TRAITS, type Version } from '../../store/versions.ts';
-import { SOURCE_RECORD_NAME } from '../../datadir/source-record.ts';
-import { MEMBER_DIRECTORY } from '../../format/datadir.ts';
-import { step, type Step } from '../../base/text/step.ts';
-import type { HostService } from './request.ts';
+import { humanizeBytes, joinWithAnd } from '../../../base/text/humanize.ts';
+import { argument, copyOverSsh, option, overSsh, sh, type ShellText } from '../../../base/text/shell.ts';
+import { mayHaveName } from '../../../datadir/membership.ts';
+import { formatId } from '../../../format/ids.ts';
+import type { Member } from '../../../format/proto/member-json.ts';
+import { isLoopbackUrl } from '../../../format/urls.ts';
+import { DEFAULT_QUOTA } from '../../../datadir/start.ts';
+import { compareVersions, TRAITS, type Version } from '../../../store/versions.ts';
+import { SOURCE_RECORD_NAME } from '../../../datadir/source-record.ts';
+import { MEMBER_DIRECTORY } from '../../../format/datadir.ts';
+import { step, type Step } from '../../../base/text/step.ts';
+import type { HostService } from '../request.ts';
 
 export interface PlannedMember {
   id: bigint;

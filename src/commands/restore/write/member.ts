@@ -5,19 +5,19 @@
  */
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { type Disk, writeSynced } from '../../base/fs/disk.ts';
-import { openFile, limitSource } from '../../base/fs/source.ts';
-import { encodeMember, type Member } from '../../format/proto/member-json.ts';
-import { CONF_CHANGE_TYPE, confChange, ENTRY_TYPE } from '../../format/proto/raftpb.ts';
-import { formatSnapName, readSnapFile } from '../../format/snap/file.ts';
-import { formatSegmentName } from '../../format/wal/name.ts';
-import { listSegments, WalReader } from '../../format/wal/reader.ts';
-import { SegmentWriter } from '../../format/wal/writer.ts';
-import { plannedConfState, type RestoredCluster } from '../../datadir/cluster-plan.ts';
-import { snapBytes, snapPath, v2StoreBytes } from '../../datadir/snap-file.ts';
-import { readBackMismatch } from '../../store/new-file.ts';
-import { TRAITS, type Version } from '../../store/versions.ts';
-import { RESTORE_TERM } from '../../datadir/start.ts';
+import { type Disk, writeSynced } from '../../../base/fs/disk.ts';
+import { openFile, limitSource } from '../../../base/fs/source.ts';
+import { encodeMember, type Member } from '../../../format/proto/member-json.ts';
+import { CONF_CHANGE_TYPE, confChange, ENTRY_TYPE } from '../../../format/proto/raftpb.ts';
+import { formatSnapName, readSnapFile } from '../../../format/snap/file.ts';
+import { formatSegmentName } from '../../../format/wal/name.ts';
+import { listSegments, WalReader } from '../../../format/wal/reader.ts';
+import { SegmentWriter } from '../../../format/wal/writer.ts';
+import { plannedConfState, type RestoredCluster } from '../../../datadir/cluster-plan.ts';
+import { snapBytes, snapPath, v2StoreBytes } from '../../../datadir/snap-file.ts';
+import { readBackMismatch } from '../../../store/new-file.ts';
+import { TRAITS, type Version } from '../../../store/versions.ts';
+import { RESTORE_TERM } from '../../../datadir/start.ts';
 
 const SNAP_MODE = 0o666;
 const SEGMENT_MODE = 0o600;

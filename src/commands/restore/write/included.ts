@@ -1,11 +1,11 @@
 /** Unpacks the files of `backup --include`. They go below the output, never to their places on the host. */
 import { basename, dirname, join } from 'node:path';
-import { entryAt } from '../../base/fs/directory.ts';
-import { type Disk, writeSynced } from '../../base/fs/disk.ts';
-import { type StagedDirectory, stageWithin } from '../../base/fs/staging.ts';
-import { RefusedError } from '../../errors.ts';
-import { INCLUDED_DIRECTORY } from '../../format/archive/entry-name.ts';
-import type { IncludedFiles } from '../../input/included-files.ts';
+import { entryAt } from '../../../base/fs/directory.ts';
+import { type Disk, writeSynced } from '../../../base/fs/disk.ts';
+import { type StagedDirectory, stageWithin } from '../../../base/fs/staging.ts';
+import { RefusedError } from '../../../errors.ts';
+import { INCLUDED_DIRECTORY } from '../../../format/archive/entry-name.ts';
+import type { IncludedFiles } from '../../../input/included-files.ts';
 
 const FILE_MODE = 0o600;
 

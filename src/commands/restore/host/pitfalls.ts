@@ -1,16 +1,16 @@
 /** Notes and warnings about a successful restore whose result can fail later. */
-import { argument, sh } from '../../base/text/shell.ts';
-import { withLogin } from '../../check/advice.ts';
-import { formatId } from '../../format/ids.ts';
-import type { Member } from '../../format/proto/member-json.ts';
-import { DEFAULT_PEER_URLS } from '../../datadir/cluster-plan.ts';
-import { nonUtf8Name } from '../../datadir/upgrade.ts';
-import type { SchemaState } from '../../store/schema/state.ts';
-import { parseVersion, type Version } from '../../store/versions.ts';
-import { step, type Step } from '../../base/text/step.ts';
-import { type Bump, BUMP_MARGIN } from './bump.ts';
+import { argument, sh } from '../../../base/text/shell.ts';
+import { withLogin } from '../../../check/advice.ts';
+import { formatId } from '../../../format/ids.ts';
+import type { Member } from '../../../format/proto/member-json.ts';
+import { DEFAULT_PEER_URLS } from '../../../datadir/cluster-plan.ts';
+import { nonUtf8Name } from '../../../datadir/upgrade.ts';
+import type { SchemaState } from '../../../store/schema/state.ts';
+import { parseVersion, type Version } from '../../../store/versions.ts';
+import { step, type Step } from '../../../base/text/step.ts';
+import { type Bump, BUMP_MARGIN } from '../bump.ts';
 import { ctlCommand, type PlannedMember } from './next-steps.ts';
-import type { HostService } from './request.ts';
+import type { HostService } from '../request.ts';
 
 /** The defaults that a restore applied, or could not apply. */
 export interface Choices {

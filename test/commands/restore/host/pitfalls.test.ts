@@ -2,15 +2,21 @@ import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
-import { restoreText } from '../../../src/commands/restore/print.ts';
-import { role } from '../../../src/format/proto/authpb.ts';
-import { plainContext } from '../../../src/context.ts';
-import type { HostService, RestoreRequest } from '../../../src/commands/restore/request.ts';
-import type { RestoreResult } from '../../../src/commands/restore/result.ts';
-import { restoreSnapshot } from '../../../src/commands/restore/restore.ts';
-import { buildDatabase, type DatabaseSpec, memberRow, sealed, text } from '../../store/database-builder.ts';
-import { scratch } from '../../support/scratch.ts';
-import { unwrapped } from '../../support/text.ts';
+import { restoreText } from '../../../../src/commands/restore/print.ts';
+import { role } from '../../../../src/format/proto/authpb.ts';
+import { plainContext } from '../../../../src/context.ts';
+import type { HostService, RestoreRequest } from '../../../../src/commands/restore/request.ts';
+import type { RestoreResult } from '../../../../src/commands/restore/result.ts';
+import { restoreSnapshot } from '../../../../src/commands/restore/restore.ts';
+import {
+  buildDatabase,
+  type DatabaseSpec,
+  memberRow,
+  sealed,
+  text,
+} from '../../../store/database-builder.ts';
+import { scratch } from '../../../support/scratch.ts';
+import { unwrapped } from '../../../support/text.ts';
 
 function restore(
   t: TestContext,

@@ -1,10 +1,10 @@
 /** Reads what kubeadm has stored about a cluster: its settings, and the nodes of its control plane. */
 import { posix } from 'node:path';
-import type { Context } from '../../context.ts';
-import { throwDamage, ToolError } from '../../errors.ts';
-import { itemsAt, membersOf, textAt, valueAt } from '../../format/kube/members.ts';
-import { parseGoYaml } from '../../format/yaml.ts';
-import { type KubeObjects, readKubeObjects } from '../../inspect/kube/objects.ts';
+import type { Context } from '../../../context.ts';
+import { throwDamage, ToolError } from '../../../errors.ts';
+import { itemsAt, membersOf, textAt, valueAt } from '../../../format/kube/members.ts';
+import { parseGoYaml } from '../../../format/yaml.ts';
+import { type KubeObjects, readKubeObjects } from '../../../inspect/kube/objects.ts';
 
 type Value = Parameters<typeof membersOf>[0];
 

@@ -1,20 +1,20 @@
 /** The input of a restore: its SHA-256 and its small buckets. */
 import { fstatSync, statSync } from 'node:fs';
-import { FileSource, type Source } from '../../base/fs/source.ts';
-import { isWorthWorker } from '../../base/work/worker-job.ts';
-import { CorruptError, ToolError, UnsupportedError } from '../../errors.ts';
-import { type Backup, readBackup, TRAILER_SIZE } from '../../format/backup/trailer.ts';
-import { BoltFile } from '../../format/bolt/file.ts';
-import { readMetas } from '../../format/bolt/meta.ts';
-import { changedWhileRead, type Database } from '../../store/database.ts';
-import { DigestCheck } from '../../store/digest-check.ts';
-import { readFileParts } from '../../store/file-parts.ts';
-import { newestRevision } from '../../store/mvcc/newest-revision.ts';
-import { readSmallRows, type Row } from '../../store/schema/rows.ts';
-import { decodeSchema, schemaVersionOf, type SchemaState } from '../../store/schema/state.ts';
-import type { Version } from '../../store/versions.ts';
-import { step } from '../../base/text/step.ts';
-import { sh } from '../../base/text/shell.ts';
+import { FileSource, type Source } from '../../../base/fs/source.ts';
+import { isWorthWorker } from '../../../base/work/worker-job.ts';
+import { CorruptError, ToolError, UnsupportedError } from '../../../errors.ts';
+import { type Backup, readBackup, TRAILER_SIZE } from '../../../format/backup/trailer.ts';
+import { BoltFile } from '../../../format/bolt/file.ts';
+import { readMetas } from '../../../format/bolt/meta.ts';
+import { changedWhileRead, type Database } from '../../../store/database.ts';
+import { DigestCheck } from '../../../store/digest-check.ts';
+import { readFileParts } from '../../../store/file-parts.ts';
+import { newestRevision } from '../../../store/mvcc/newest-revision.ts';
+import { readSmallRows, type Row } from '../../../store/schema/rows.ts';
+import { decodeSchema, schemaVersionOf, type SchemaState } from '../../../store/schema/state.ts';
+import type { Version } from '../../../store/versions.ts';
+import { step } from '../../../base/text/step.ts';
+import { sh } from '../../../base/text/shell.ts';
 
 /** Properties of a backup that are needed before it is copied. */
 export interface SnapshotFacts {

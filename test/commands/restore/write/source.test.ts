@@ -11,20 +11,20 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import { describe, test, type TestContext } from 'node:test';
-import { realDisk } from '../../../src/base/fs/disk.ts';
-import { openFile } from '../../../src/base/fs/source.ts';
-import { CorruptError, ToolError } from '../../../src/errors.ts';
-import { BoltFile } from '../../../src/format/bolt/file.ts';
-import type { BoltTransaction } from '../../../src/format/bolt/transaction.ts';
-import { editBolt } from '../../../src/format/bolt/tx.ts';
-import { plainContext } from '../../../src/context.ts';
-import type { RestoreRequest } from '../../../src/commands/restore/request.ts';
-import { restoreSnapshot } from '../../../src/commands/restore/restore.ts';
-import { encodeMark } from '../../../src/store/mvcc/marks.ts';
-import { newestRevision } from '../../../src/store/mvcc/newest-revision.ts';
-import { encodeRevision } from '../../../src/store/mvcc/record.ts';
-import { fixture } from '../../support/fixtures.ts';
-import { scratch } from '../../support/scratch.ts';
+import { realDisk } from '../../../../src/base/fs/disk.ts';
+import { openFile } from '../../../../src/base/fs/source.ts';
+import { CorruptError, ToolError } from '../../../../src/errors.ts';
+import { BoltFile } from '../../../../src/format/bolt/file.ts';
+import type { BoltTransaction } from '../../../../src/format/bolt/transaction.ts';
+import { editBolt } from '../../../../src/format/bolt/tx.ts';
+import { plainContext } from '../../../../src/context.ts';
+import type { RestoreRequest } from '../../../../src/commands/restore/request.ts';
+import { restoreSnapshot } from '../../../../src/commands/restore/restore.ts';
+import { encodeMark } from '../../../../src/store/mvcc/marks.ts';
+import { newestRevision } from '../../../../src/store/mvcc/newest-revision.ts';
+import { encodeRevision } from '../../../../src/store/mvcc/record.ts';
+import { fixture } from '../../../support/fixtures.ts';
+import { scratch } from '../../../support/scratch.ts';
 
 const SNAPSHOT = fixture('snap/snap-3.6.db');
 

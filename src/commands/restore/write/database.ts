@@ -2,26 +2,26 @@
  * Writes the databases of the restored members. The input is either packed by a rewrite, or copied page for page and then
  * edited. The result is synced and verified in both cases.
  */
-import type { Source } from '../../base/fs/source.ts';
-import { fromLatin1 } from '../../base/bytes/order.ts';
-import type { Pacer } from '../../base/work/pacer.ts';
-import { awaitAll } from '../../base/work/together.ts';
-import { rewriteCheckingHistory } from '../../check/concurrent-history.ts';
-import { HistoryCheck, type CheckedRecords } from '../../check/history.ts';
-import { type KubeNeeds, readKubeNeeds } from '../../check/kube-needs.ts';
-import { checkLeaseRows } from '../../check/leases.ts';
-import { findZeroedValues } from '../../check/zeroed-values.ts';
-import { ignoreDamage } from '../../errors.ts';
-import { BoltFile } from '../../format/bolt/file.ts';
-import { checkFreelist } from '../../format/bolt/freelist.ts';
-import { ALARM_TYPE } from '../../format/proto/rpcpb.ts';
-import { truncatedFile } from '../../input/file-cause.ts';
-import { assertSpace, isShort, type MemberTarget, spaceNeeds } from '../../output/member-target.ts';
-import { BoltView } from '../../store/backend/bolt-view.ts';
-import type { Database } from '../../store/database.ts';
-import { estimateHistoryShare, estimatePackedBytes } from '../../store/mvcc/history-share.ts';
-import { encodeMark, FINISHED_KEY, readMarks } from '../../store/mvcc/marks.ts';
-import { boltTarget, createFile, createFiles } from '../../store/new-file.ts';
+import type { Source } from '../../../base/fs/source.ts';
+import { fromLatin1 } from '../../../base/bytes/order.ts';
+import type { Pacer } from '../../../base/work/pacer.ts';
+import { awaitAll } from '../../../base/work/together.ts';
+import { rewriteCheckingHistory } from '../../../check/concurrent-history.ts';
+import { HistoryCheck, type CheckedRecords } from '../../../check/history.ts';
+import { type KubeNeeds, readKubeNeeds } from '../../../check/kube-needs.ts';
+import { checkLeaseRows } from '../../../check/leases.ts';
+import { findZeroedValues } from '../../../check/zeroed-values.ts';
+import { ignoreDamage } from '../../../errors.ts';
+import { BoltFile } from '../../../format/bolt/file.ts';
+import { checkFreelist } from '../../../format/bolt/freelist.ts';
+import { ALARM_TYPE } from '../../../format/proto/rpcpb.ts';
+import { truncatedFile } from '../../../input/file-cause.ts';
+import { assertSpace, isShort, type MemberTarget, spaceNeeds } from '../../../output/member-target.ts';
+import { BoltView } from '../../../store/backend/bolt-view.ts';
+import type { Database } from '../../../store/database.ts';
+import { estimateHistoryShare, estimatePackedBytes } from '../../../store/mvcc/history-share.ts';
+import { encodeMark, FINISHED_KEY, readMarks } from '../../../store/mvcc/marks.ts';
+import { boltTarget, createFile, createFiles } from '../../../store/new-file.ts';
 import {
   BOLT_DRY_RUN,
   boltSource,
@@ -32,9 +32,9 @@ import {
   rewrite,
   type RewriteTarget,
   type RowSource,
-} from '../../store/rewrite.ts';
-import { LeaseIdSet } from '../../store/schema/lease-ids.ts';
-import { mergeEdits, setRow } from '../../store/schema/migrate.ts';
+} from '../../../store/rewrite.ts';
+import { LeaseIdSet } from '../../../store/schema/lease-ids.ts';
+import { mergeEdits, setRow } from '../../../store/schema/migrate.ts';
 import { convertCopy, copyInput, copyToOthers, type DatabaseOutputs } from './copies.ts';
 import type { RequiredDigest, SnapshotFacts } from './source.ts';
 

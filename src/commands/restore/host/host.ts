@@ -1,9 +1,9 @@
 /** Adapts a restore to the host on which it runs. */
 import { join } from 'node:path';
-import { isDirectory, resolveLinks } from '../../base/fs/directory.ts';
-import { option } from '../../base/text/shell.ts';
-import { RefusedError, ToolError } from '../../errors.ts';
-import { listServices, matchesInstallation, openRoot } from '../../host/find.ts';
+import { isDirectory, resolveLinks } from '../../../base/fs/directory.ts';
+import { option } from '../../../base/text/shell.ts';
+import { RefusedError, ToolError } from '../../../errors.ts';
+import { listServices, matchesInstallation, openRoot } from '../../../host/find.ts';
 import {
   dataDirOf,
   describeUnmanaged,
@@ -12,23 +12,23 @@ import {
   ownerOf,
   selectorOf,
   settingPath,
-} from '../../host/host.ts';
-import { advertisedUrlsOf, movedUrlsOf, peerListenUrlsOf } from '../../host/listeners.ts';
-import { listInterfaces, readHostVersion } from '../../host/machine.ts';
-import { findUnmounted, describeMissingMount } from '../../host/mounts.ts';
-import { findOtherInstallation } from '../../host/readers/distribution.ts';
+} from '../../../host/host.ts';
+import { advertisedUrlsOf, movedUrlsOf, peerListenUrlsOf } from '../../../host/listeners.ts';
+import { listInterfaces, readHostVersion } from '../../../host/machine.ts';
+import { findUnmounted, describeMissingMount } from '../../../host/mounts.ts';
+import { findOtherInstallation } from '../../../host/readers/distribution.ts';
 import {
   hasRancherUnit,
   RANCHER_UNITS,
   type RancherKind,
   rancherServerDirectory,
-} from '../../host/readers/rancher.ts';
-import type { Root } from '../../host/root.ts';
-import { settingText } from '../../host/settings/launch.ts';
-import type { Context } from '../../context.ts';
-import { formatMinor, knownVersion, type Version } from '../../store/versions.ts';
+} from '../../../host/readers/rancher.ts';
+import type { Root } from '../../../host/root.ts';
+import { settingText } from '../../../host/settings/launch.ts';
+import type { Context } from '../../../context.ts';
+import { formatMinor, knownVersion, type Version } from '../../../store/versions.ts';
 import type { HandoverOptions } from './handover.ts';
-import type { HostService, RestoreRequest } from './request.ts';
+import type { HostService, RestoreRequest } from '../request.ts';
 
 /** Returns the installations of the host whose settings are known, or the options for k3s or RKE2. */
 export async function prepareHost(

@@ -2,15 +2,15 @@
  * Makes the databases of the members as copies of a file: of the input, or of the first member. The kernel makes all copies at the
  * same time.
  */
-import { type FileSource, openFile } from '../../base/fs/source.ts';
-import type { Disk } from '../../base/fs/disk.ts';
-import { latin1 } from '../../base/bytes/order.ts';
-import type { Pacer } from '../../base/work/pacer.ts';
-import { awaitAll } from '../../base/work/together.ts';
-import type { BoltFile } from '../../format/bolt/file.ts';
-import type { PageRun } from '../../format/bolt/free-pages.ts';
-import { encodeMetaPage } from '../../format/bolt/meta.ts';
-import { assertSpace, type MemberTarget, spaceNeeds } from '../../output/member-target.ts';
+import { type FileSource, openFile } from '../../../base/fs/source.ts';
+import type { Disk } from '../../../base/fs/disk.ts';
+import { latin1 } from '../../../base/bytes/order.ts';
+import type { Pacer } from '../../../base/work/pacer.ts';
+import { awaitAll } from '../../../base/work/together.ts';
+import type { BoltFile } from '../../../format/bolt/file.ts';
+import type { PageRun } from '../../../format/bolt/free-pages.ts';
+import { encodeMetaPage } from '../../../format/bolt/meta.ts';
+import { assertSpace, type MemberTarget, spaceNeeds } from '../../../output/member-target.ts';
 import {
   copyAndCompare,
   createFiles,
@@ -20,8 +20,8 @@ import {
   readBackMismatch,
   RecordedWrites,
   verifyWrittenCopy,
-} from '../../store/new-file.ts';
-import type { Edits } from '../../store/rewrite.ts';
+} from '../../../store/new-file.ts';
+import type { Edits } from '../../../store/rewrite.ts';
 import type { RequiredDigest, SnapshotFacts } from './source.ts';
 
 /** The staged database of a member. */

@@ -3,19 +3,19 @@ import fs, { chmodSync, existsSync, readFileSync, statSync, writeFileSync } from
 import { syncBuiltinESMExports } from 'node:module';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
-import type { Disk } from '../../../src/base/fs/disk.ts';
-import { FileSource, MemorySource } from '../../../src/base/fs/source.ts';
-import { isWorthWorker } from '../../../src/base/work/worker-job.ts';
-import { verifySnapshot } from '../../../src/check/verify-input.ts';
-import type { RestoreRequest } from '../../../src/commands/restore/request.ts';
-import { restoreSnapshot } from '../../../src/commands/restore/restore.ts';
-import type { RestoreResult } from '../../../src/commands/restore/result.ts';
-import { snapshotStatus } from '../../../src/commands/status/status.ts';
-import { plainContext } from '../../../src/context.ts';
-import { readMetas } from '../../../src/format/bolt/meta.ts';
-import { editBolt } from '../../../src/format/bolt/tx.ts';
-import { ALARM_TYPE, alarmMember } from '../../../src/format/proto/rpcpb.ts';
-import { SEGMENT_SIZE } from '../../../src/format/wal/layout.ts';
+import type { Disk } from '../../../../src/base/fs/disk.ts';
+import { FileSource, MemorySource } from '../../../../src/base/fs/source.ts';
+import { isWorthWorker } from '../../../../src/base/work/worker-job.ts';
+import { verifySnapshot } from '../../../../src/check/verify-input.ts';
+import type { RestoreRequest } from '../../../../src/commands/restore/request.ts';
+import { restoreSnapshot } from '../../../../src/commands/restore/restore.ts';
+import type { RestoreResult } from '../../../../src/commands/restore/result.ts';
+import { snapshotStatus } from '../../../../src/commands/status/status.ts';
+import { plainContext } from '../../../../src/context.ts';
+import { readMetas } from '../../../../src/format/bolt/meta.ts';
+import { editBolt } from '../../../../src/format/bolt/tx.ts';
+import { ALARM_TYPE, alarmMember } from '../../../../src/format/proto/rpcpb.ts';
+import { SEGMENT_SIZE } from '../../../../src/format/wal/layout.ts';
 import {
   buildDatabase,
   compactedAt,
@@ -24,9 +24,9 @@ import {
   put,
   sealed,
   text,
-} from '../../store/database-builder.ts';
-import { hastyDisk } from '../../support/faulty-disk.ts';
-import { scratch } from '../../support/scratch.ts';
+} from '../../../store/database-builder.ts';
+import { hastyDisk } from '../../../support/faulty-disk.ts';
+import { scratch } from '../../../support/scratch.ts';
 
 const VALUE = 'v'.repeat(10_000);
 const SECRET = 'a deleted secret';

@@ -1,8 +1,8 @@
 /** Compares what restored Kubernetes data needs with the control plane of this host. */
-import { describeUnusableKeys, type KubeNeeds } from '../../check/kube-needs.ts';
-import { ToolError } from '../../errors.ts';
-import { describeOtherCa, hasOtherCa, readApiServerKeys } from '../../host/api-server-files.ts';
-import { Root } from '../../host/root.ts';
+import { describeUnusableKeys, type KubeNeeds } from '../../../check/kube-needs.ts';
+import { ToolError } from '../../../errors.ts';
+import { describeOtherCa, hasOtherCa, readApiServerKeys } from '../../../host/api-server-files.ts';
+import { Root } from '../../../host/root.ts';
 
 /** Returns the warnings. Only the names of the keys are compared; `member install` also tries them. */
 export function compareWithHost(needs: KubeNeeds, rootPath: string | undefined): string[] {
