@@ -13,6 +13,7 @@ import type { KubeTraces, NeededKey, RecordRevision } from './kube-tally.ts';
 const CERTIFICATE = /-----BEGIN CERTIFICATE-----([^-]+)-----END CERTIFICATE-----/g;
 /** Number of keys or versions that a sentence names. */
 const ITEMS_SHOWN = 5;
+const SAMPLED_RECORDS = 1000;
 
 export const OLD_KEYS_HINT =
   'use the configuration from the time of the backup; without it, the API server cannot read those objects';
@@ -111,6 +112,18 @@ export async function readKubeNeeds(
     nodeVersions: nodeVersions.sort((a, b) => b.nodeCount - a.nodeCount),
     tokenHashes,
   };
+}
+
+/** Returns whether the first records include an object of Kubernetes. It is for a decision before all records are read. */
+export async function holdsObjects(rows: Pick<BackendView, 'scan'>, pacer: Pacer): Promise<boolean> {
+  let isFound = false;
+  let count = 0;
+  await eachRecord(rows, { pacer, report: () => {} }, (record, { value }) => {
+    const key = latin1(value, record.keyStart, record.keyEnd);
+    isFound = isObject({ key, value: value.subarray(record.valueStart, record.valueEnd) });
+    return !isFound && ++count < SAMPLED_RECORDS;
+  });
+  return isFound;
 }
 
 function isObject({ key, value }: Omit<StoredObject, 'revision'>): boolean {

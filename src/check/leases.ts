@@ -1,4 +1,5 @@
 /** Checks the rows of bucket `lease`. The key is an 8-byte id, and the value is a leasepb.Lease with the same id. */
+import { plural } from '../base/text/humanize.ts';
 import { compareBytes } from '../base/bytes/order.ts';
 import { ToolError } from '../errors.ts';
 import type { BoltFile } from '../format/bolt/file.ts';
@@ -41,4 +42,11 @@ function addLease(page: Page, index: number, ids: LeaseIdSet): string | undefine
     if (!(error instanceof ToolError)) throw error;
     return `the row of lease ${id.toString(16)} does not decode: ${error.message}`;
   }
+}
+
+/** A restore keeps the leases, because a holder that is still running would not notice their end. */
+export function describeLeasedKeys(count: number | null): string[] {
+  if (!count) return [];
+  const keys = `${plural(count, 'key')} with a lease ${count === 1 ? 'returns' : 'return'}`;
+  return [`${keys}: a lock or a leader's key names its holder of that time, until the lease expires`];
 }

@@ -46,14 +46,10 @@ export function locateWalDir({ dataDir, walDir }: MemberTarget): string {
   return walDir ?? join(dataDir, MEMBER_DIRECTORY, WAL_DIRECTORY);
 }
 
-/**
- * Throws `restore.target-exists` unless the data directory and the WAL directory are absent or empty. Returns the
- * leftovers of killed runs.
- */
-export function assertFree(target: MemberTarget): string[] {
+/** Throws `restore.target-exists` unless the data directory and the WAL directory are absent or empty. */
+export function assertFree(target: MemberTarget): void {
   const { dataDir, walDir } = target;
-  const leftovers = listLeftovers(dataDir);
-  if (!leftovers) {
+  if (!isEmpty(dataDir)) {
     throw new RefusedError(
       'restore.target-exists',
       `data-dir ${JSON.stringify(dataDir)} not empty or could not be read`,
@@ -63,37 +59,27 @@ export function assertFree(target: MemberTarget): string[] {
       },
     );
   }
-  if (walDir === undefined) return leftovers;
+  if (walDir === undefined) return;
   const wal = resolve(walDir);
   if (resolve(dataDir) === wal || isWithin(resolve(dataDir), wal)) {
     throw new UsageError('usage.arguments', `wal-dir ${JSON.stringify(walDir)} cannot hold the data-dir`);
   }
-  const walLeftovers = listLeftovers(walDir);
-  if (!walLeftovers) {
+  if (!isEmpty(walDir)) {
     throw new RefusedError('restore.target-exists', `wal-dir ${JSON.stringify(walDir)} exists`, {
       where: { file: walDir },
       hint: 'move the old WAL away, or use an empty directory',
     });
   }
-  return [...leftovers, ...walLeftovers];
 }
 
-/**
- * Returns the files that killed runs have left in a directory. Returns undefined if the directory contains anything
- * else or is not readable.
- */
-function listLeftovers(directory: string): string[] | undefined {
-  if (!exists(directory)) return [];
+/** The files that killed runs have left do not count. An unreadable directory is not empty. */
+function isEmpty(directory: string): boolean {
+  if (!entryAt(directory)) return true;
   try {
-    const names = readdirSync(directory).filter((name) => name !== 'lost+found');
-    return names.every(isTemporaryName) ? names.map((name) => join(directory, name)) : undefined;
+    return readdirSync(directory).every((name) => name === 'lost+found' || isTemporaryName(name));
   } catch {
-    return undefined;
+    return false;
   }
-}
-
-function exists(path: string): boolean {
-  return entryAt(path) !== undefined;
 }
 
 /** Needed and available space on one file system. */

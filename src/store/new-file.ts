@@ -32,7 +32,7 @@ const FILE_MODE = 0o600;
 /** Read size in bytes. Two chunks fit the CPU cache of one core. */
 const CHUNK_SIZE = 256 << 10;
 
-/** Pause between two syncs of a copy that the kernel is making. */
+/** Pause between two syncs of a copy that another thread is making. */
 const SYNC_PAUSE_MS = 10;
 
 export interface NewFile {
@@ -133,18 +133,19 @@ export async function fillWithCopy(
 }
 
 /**
- * Copies all of `source` into the file, in the kernel if that is possible. The disk writes during the copy, but the caller must
+ * Copies all of `source` into the file, on another thread if that pays off. The disk writes during the copy, but the caller must
  * still sync the file.
  */
 export async function fillWithWholeCopy(file: NewFile, source: FileSource, pacer: Pacer): Promise<void> {
   const { disk, fd } = file;
-  const copying = disk.startCopy(source.fd, fd);
+  const copying = disk.startCopy(source.fd, fd, pacer.signal);
   const ended = Promise.allSettled([copying]);
   try {
     while (!(await Promise.race([ended, delay(SYNC_PAUSE_MS)]))) await disk.startDataSync(fd);
   } finally {
     await ended;
   }
+  pacer.check();
   if (!(await copying)) await fillWithCopy(file, source, source.size, pacer);
   if (fstatSync(fd).size !== source.size) throw readBackMismatch(file.path);
 }

@@ -170,11 +170,11 @@ describe('rejected targets', () => {
       assert.throws(() => assertFree({ dataDir, walDir }), UsageError);
   });
 
-  test('leftovers of a killed run are reported but accepted', (t) => {
+  test('leftovers of a killed run are accepted', (t) => {
     const dir = scratch(t);
     const leftover = join(dir, '.member.etcdkit-123-0badcafe');
     mkdirSync(leftover);
-    assert.deepEqual(assertFree({ dataDir: dir, walDir: undefined }), [leftover]);
+    assert.doesNotThrow(() => assertFree({ dataDir: dir, walDir: undefined }));
   });
 
   test('too little free space', (t) => {
@@ -240,10 +240,10 @@ const SCENES: Scene[] = [
 ];
 
 /** Counts the disk operations of a successful run. */
-async function countOperations(t: TestContext, { layout, prepare }: Scene): Promise<number> {
+async function countOperations(t: TestContext, { layout, prepare }: Scene, bump?: number): Promise<number> {
   let count = 0;
   const disk = faultyDisk(undefined, { disk: hastyDisk(), onCall: () => count++ });
-  await restore(prepare(scratch(t)), plainContext({ disk }), { layout });
+  await restore(prepare(scratch(t)), plainContext({ disk }), { layout, bump });
   assert.ok(count > 15);
   return count;
 }
@@ -267,7 +267,7 @@ describe('when an operation fails', () => {
     });
 
     test(`${what}: leaves no incomplete member that looks complete if all later operations fail too`, async (t) => {
-      const total = await countOperations(t, scene);
+      const total = await countOperations(t, scene, 0);
       for (let at = 1; at <= total; at++) {
         const dir = scratch(t);
         const target = prepare(dir);

@@ -80,11 +80,11 @@ export function watchedDisk(around: Around, options: WatchOptions = {}): Disk {
     openForUpdate: (path) => open('openForUpdate', path, () => disk.openForUpdate(path)),
     write: (fd, bytes, position) =>
       call('write', pathOf(fd), () => disk.write(fd, bytes, position), { fd, bytes, position }),
-    async startCopy(from, fd) {
+    async startCopy(from, fd, signal) {
       const bytes = new Uint8Array(fstatSync(from).size);
       readSync(from, bytes, { position: 0 });
       const copy = (): boolean | Promise<boolean> => {
-        if (!isOrdered) return disk.startCopy(from, fd);
+        if (!isOrdered) return disk.startCopy(from, fd, signal);
         disk.write(fd, bytes, 0);
         return true;
       };

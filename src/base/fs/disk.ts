@@ -6,6 +6,7 @@ import * as fs from 'node:fs';
 import { promisify } from 'node:util';
 import { RefusedError } from '../../errors.ts';
 import { onDispose } from '../closing.ts';
+import { copyInWorker } from './copy.ts';
 import { ioError } from './io-error.ts';
 import { DESCRIPTORS, withResolved, withResolvedParent } from './resolution.ts';
 import { isTemporaryName } from './temporary-name.ts';
@@ -18,11 +19,11 @@ export interface Disk {
   /** Writes all of `bytes` at `position`. */
   write(fd: number, bytes: Uint8Array, position: number): void;
   /**
-   * Copies the open file `from` into the empty file `fd`, in the kernel and on another thread. The copy is a clone if the file
-   * system can make one. It cannot be cancelled, and both files must stay open until it ends. Throws `io.no-space`. After any
-   * other failure it returns false, because only a read or a write can show which of the two files is at fault.
+   * Copies the open file `from` into the empty file `fd`, as a clone or on another thread. Both must stay open until it ends,
+   * which `signal` hastens. Returns false if it has not copied all. The caller then copies by itself, which also shows which
+   * of the two files is at fault.
    */
-  startCopy(from: number, fd: number): Promise<boolean>;
+  startCopy(from: number, fd: number, signal?: AbortSignal): Promise<boolean>;
   truncate(fd: number, sizeBytes: number): void;
   sync(fd: number): void;
   /** Syncs the data and only the metadata needed to read it (fdatasync). */
@@ -86,18 +87,20 @@ function withEmptyDirectory(path: string, use: (fd: number) => void): void {
   });
 }
 
-/** Node copies only by path. It also copies the mode, and in some versions the owner, so both are set back. */
-async function copyInKernel(from: number, fd: number): Promise<boolean> {
+/**
+ * Node copies only by path. It also copies the mode, and in some versions the owner, so both are set back. Its plain copy
+ * is unusable: that cannot be cancelled, and never ends if the file shrinks.
+ */
+async function clone(from: number, fd: number): Promise<boolean> {
   const { mode, uid, gid } = fs.fstatSync(fd);
   try {
     await fs.promises.copyFile(
       `${DESCRIPTORS}/${from}`,
       `${DESCRIPTORS}/${fd}`,
-      fs.constants.COPYFILE_FICLONE,
+      fs.constants.COPYFILE_FICLONE_FORCE,
     );
     return true;
-  } catch (error) {
-    if (['ENOSPC', 'EDQUOT'].includes((error as NodeJS.ErrnoException).code ?? '')) throw error;
+  } catch {
     return false;
   } finally {
     const now = fs.fstatSync(fd);
@@ -141,7 +144,8 @@ export function realDisk(): Disk {
         }
       });
     },
-    startCopy: (from, fd) => later('write', fd, () => copyInKernel(from, fd)),
+    startCopy: (from, fd, signal) =>
+      later('write', fd, async () => (await clone(from, fd)) || (await copyInWorker(from, fd, signal))),
     truncate: (fd, sizeBytes) =>
       attempt('truncate', describeDescriptor(fd), () => fs.ftruncateSync(fd, sizeBytes)),
     startSync: (fd) => later('fsync', fd, promisify(fs.fsync)),

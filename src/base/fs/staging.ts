@@ -14,7 +14,7 @@ import { type Disk, type Owner } from './disk.ts';
 import { ioError } from './io-error.ts';
 import { type Lock, lockExclusive, type LockOptions } from './lock.ts';
 import { ownedDisk } from './ownership.ts';
-import { temporaryPath } from './temporary-name.ts';
+import { hasEnded, parseTemporaryName, temporaryPath } from './temporary-name.ts';
 import { removeTree } from './remove-tree.ts';
 
 const FILE_MODE = 0o600;
@@ -84,7 +84,7 @@ export function stageDirectory(disk: Disk, path: string, options: DirectoryOptio
 /**
  * Stages the directory `path` and returns its temporary path. If a directory in `staged` already contains `path`, it is
  * reused. Otherwise the topmost missing directory on the way to `path` is staged and appended to `staged`. If `path`
- * already exists, it is kept instead of replaced.
+ * already exists, it is kept instead of replaced. Removes what killed runs have staged for the same directory.
  */
 export function stageWithin(
   disk: Disk,
@@ -97,7 +97,9 @@ export function stageWithin(
   if (!root) {
     let top = final;
     while (!entryAt(dirname(top))) top = dirname(top);
-    root = stageDirectory(disk, top, { owner, isKept: entryAt(top) !== undefined });
+    const isKept = entryAt(top) !== undefined;
+    ignoreErrors(() => removeAbandoned(disk, isKept ? join(top, basename(top)) : top));
+    root = stageDirectory(disk, top, { owner, isKept });
     staged.push(root);
   }
   let at = root.temporary;
@@ -106,6 +108,18 @@ export function stageWithin(
     if (!entryAt(at)) ownedDisk(disk, owner).makeDirectory(at, DIRECTORY_MODE);
   }
   return at;
+}
+
+/** In a container, each run has the same pid. */
+function removeAbandoned(disk: Disk, path: string): void {
+  for (const name of readdirSync(dirname(path))) {
+    const left = parseTemporaryName(name);
+    if (left?.final !== basename(path) || (left.pid !== process.pid && !hasEnded(left.pid))) continue;
+    // A run in another container may still be writing. After the rename it fails, and cannot commit half a directory.
+    const taken = temporaryPath(path);
+    disk.rename(join(dirname(path), name), taken);
+    removeTree(disk, taken);
+  }
 }
 
 /**

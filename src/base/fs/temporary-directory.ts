@@ -7,6 +7,7 @@ import { ToolError } from '../../errors.ts';
 import { entryAt } from './directory.ts';
 import { ioError } from './io-error.ts';
 import { identityIfVisible } from './open-file-holders.ts';
+import { hasEnded } from './temporary-name.ts';
 
 /** Hint for errors caused by a full temporary directory. */
 export const MORE_ROOM_HINT = 'set TMPDIR to a directory with more free space';
@@ -28,14 +29,6 @@ export function removeAbandonedDirectories(): void {
     }
   } catch {
     // Another run may be removing the same files. The next one tries again.
-  }
-}
-
-function hasEnded(pid: number): boolean {
-  try {
-    return !process.kill(pid, 0);
-  } catch (error) {
-    return (error as NodeJS.ErrnoException).code === 'ESRCH';
   }
 }
 

@@ -15,11 +15,25 @@ export function temporaryPath(path: string): string {
   return join(dirname(path), `.${basename(path)}.${newMark()}`);
 }
 
-const TEMPORARY_NAME = /^\..+\.etcdkit-\d+-[0-9a-f]{8}$/;
+const TEMPORARY_NAME = /^\.(.+)\.etcdkit-(\d+)-[0-9a-f]{8}$/;
 
 /** Returns whether `name` has the form that {@link temporaryPath} produces. */
 export function isTemporaryName(name: string): boolean {
   return TEMPORARY_NAME.test(name);
+}
+
+/** Returns the final name and the process of a temporary name. */
+export function parseTemporaryName(name: string): { final: string; pid: number } | undefined {
+  const match = TEMPORARY_NAME.exec(name);
+  return match ? { final: match[1]!, pid: Number(match[2]) } : undefined;
+}
+
+export function hasEnded(pid: number): boolean {
+  try {
+    return !process.kill(pid, 0);
+  } catch (error) {
+    return (error as NodeJS.ErrnoException).code === 'ESRCH';
+  }
 }
 
 /** Replaces each temporary name in `text` with its final name, so that messages show the path that the user knows. */

@@ -31,25 +31,25 @@ export interface ProgressDetail {
 export type ProgressSink = (done: number, total: number, detail?: ProgressDetail) => void;
 
 export class Pacer {
-  readonly #signal: AbortSignal | undefined;
+  readonly signal: AbortSignal | undefined;
   readonly #progress: ProgressSink | undefined;
   #step: string | undefined;
   #pause: () => Promise<void> = nextTurn;
   #turnEndsAt = performance.now() + TURN_MS;
 
   constructor(options: { signal?: AbortSignal | undefined; progress?: ProgressSink | undefined } = {}) {
-    this.#signal = options.signal;
+    this.signal = options.signal;
     this.#progress = options.progress;
   }
 
   /** Returns a pacer with the same signal, for a job that runs beside the one that reports the progress. */
   withoutProgress(): Pacer {
-    return new Pacer({ signal: this.#signal });
+    return new Pacer({ signal: this.signal });
   }
 
   /** Returns a pacer that also awaits `pause` whenever it yields. */
   awaiting(pause: () => Promise<void>): Pacer {
-    const pacer = new Pacer({ signal: this.#signal, progress: this.#progress });
+    const pacer = new Pacer({ signal: this.signal, progress: this.#progress });
     pacer.#step = this.#step;
     pacer.#pause = async () => {
       await pause();
@@ -85,6 +85,6 @@ export class Pacer {
 
   /** Throws `interrupted` if the signal is aborted. */
   check(): void {
-    if (this.#signal?.aborted) throw new ToolError('interrupted', 'interrupted; nothing was changed');
+    if (this.signal?.aborted) throw new ToolError('interrupted', 'interrupted; nothing was changed');
   }
 }

@@ -52,7 +52,7 @@ export const editCommand = defineOperation({
   detail: [
     'Writes a backup of the input with the changes, and verifies it. The input is a backup or a stopped member, whose whole WAL is applied first. It is never changed.',
     'The result starts a new history: stop all members, edit the newest (etcdkit compare finds it), and restore all from the result.',
-    'A lease has expired if its TTL is shorter than the time since the last write to the input.',
+    'A lease has expired if its TTL is shorter than the time since the last write to the input. The time of a backup is found as for verify --max-age, so a copy keeps it.',
   ],
   operands: { usage: '<file|dir>', min: 0, max: 1, flags: ['data-dir'], upstream: 'own' },
   flags: FLAGS,

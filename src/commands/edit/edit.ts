@@ -10,6 +10,9 @@ import type { Source } from '../../base/fs/source.ts';
 import { sh, type ShellText } from '../../base/text/shell.ts';
 import { Pacer } from '../../base/work/pacer.ts';
 import { recoverCommand, restoreCommand } from '../../check/advice.ts';
+import { findBackupTimeMs, findDataTimeMs } from '../../backups/age.ts';
+import { HistoryCheck } from '../../check/history.ts';
+import { readKubeNeeds } from '../../check/kube-needs.ts';
 import { checkSize } from '../../check/database.ts';
 import { assertSchema } from '../../check/small-buckets.ts';
 import { CorruptError, type ErrorCode, RefusedError, throwDamage, UsageError } from '../../errors.ts';
@@ -118,8 +121,8 @@ interface Original extends Disposable {
   rows: Overlay;
   /** The database under `rows`. */
   source: Source;
-  /** Path of the file that was written last. */
-  newestPath: string;
+  /** Returns the time of the last write, or Infinity if it is unknown. */
+  findTimeMs(): Promise<number>;
   /** One sentence for each loss that the operator has accepted. */
   losses: string[];
   notes: string[];
@@ -170,7 +173,7 @@ export async function editDatabase(
     assertOriginKnown(path, schemaOfView(original.rows, original.source.name));
   }
   const changed = await change(original, options.changes, {
-    ageSeconds: readAge(input, original.newestPath),
+    ageSeconds: options.changes.revokeLeases?.includes('expired') ? await readAge(original) : undefined,
     pacer,
   });
 
@@ -235,12 +238,15 @@ function inPlaceError(dataDir: string): RefusedError {
   );
 }
 
-async function openBackup({ files, level }: OpenedInput, pacer: Pacer): Promise<Original> {
+async function openBackup(input: OpenedInput, pacer: Pacer): Promise<Original> {
+  const { files, level } = input;
   const database = openDatabase(files.database);
+  let history: HistoryCheck;
   try {
     checkSize(database, throwDamage);
     await assertSchema(database, pacer);
-    await rewrite(checkedSource(database), undefined, BOLT_DRY_RUN, pacer);
+    history = new HistoryCheck(database.bolt);
+    await rewrite(checkedSource(database, history), undefined, BOLT_DRY_RUN, pacer);
   } catch (error) {
     database.close();
     throw error;
@@ -249,7 +255,12 @@ async function openBackup({ files, level }: OpenedInput, pacer: Pacer): Promise<
   return {
     rows: new Overlay(new BoltView(database.source)),
     source: database.source,
-    newestPath: files.database,
+    async findTimeMs() {
+      const kubernetes = await readKubeNeeds(history.kubernetes.traces, new BoltView(database.source), {
+        pacer,
+      });
+      return findDataTimeMs(findFileTimeMs(input, files.database), kubernetes);
+    },
     losses: isBackup ? [] : ['a database without its WAL can lack the last writes'],
     notes: [],
     warnings: [],
@@ -289,7 +300,7 @@ async function openMember(input: OpenedInput, { acceptLoss }: FileOptions, pacer
     return {
       rows,
       source: database.source,
-      newestPath: wal.segments.at(-1)!.path,
+      findTimeMs: async () => findFileTimeMs(input, wal.segments.at(-1)!.path),
       losses,
       notes: [...member.warnings, ...member.notes],
       warnings: describePeers(members.length),
@@ -321,11 +332,22 @@ function assertNoLoss(code: ErrorCode, loss: string | undefined, remedy: string)
 /** No etcd 3 has written a file before this time. Reproducible archives, such as bundles, give their files an earlier one. */
 const FIRST_RELEASE_MS = Date.UTC(2016, 0);
 
-/** Returns the seconds since the last write to the input, or undefined if its time is unknown. */
-function readAge({ manifest, isUnpacked, archivePath }: OpenedInput, newestPath: string): number | undefined {
+/** Returns Infinity if the time is unknown. `newestPath` is the file of the input that was written last. */
+function findFileTimeMs(
+  { name, manifest, isUnpacked, archivePath }: OpenedInput,
+  newestPath: string,
+): number {
+  if (manifest) return Date.parse(manifest.takenAt);
   const isStream = isUnpacked && archivePath === undefined;
-  const timeMs = manifest ? Date.parse(manifest.takenAt) : isStream ? 0 : statSync(newestPath).mtimeMs;
-  return timeMs > FIRST_RELEASE_MS ? (Date.now() - timeMs) / 1000 : undefined;
+  const fileMs = isStream ? 0 : statSync(newestPath).mtimeMs;
+  const modifiedMs = fileMs > FIRST_RELEASE_MS ? fileMs : Infinity;
+  return findBackupTimeMs({ path: name, modifiedMs }, Date.now()) ?? Infinity;
+}
+
+/** Returns the seconds since the last write to the input, or undefined if its time is unknown. */
+async function readAge(original: Original): Promise<number | undefined> {
+  const timeMs = await original.findTimeMs();
+  return Number.isFinite(timeMs) ? (Date.now() - timeMs) / 1000 : undefined;
 }
 
 /** Makes the changes in memory, and adds the origin record. */

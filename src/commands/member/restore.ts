@@ -10,6 +10,7 @@ import { joinWithAnd } from '../../base/text/humanize.ts';
 import { argument, option, sh, type ShellText } from '../../base/text/shell.ts';
 import { listSteps, renderList, type Step, step } from '../../base/text/step.ts';
 import { LOGIN_ADVICE } from '../../check/advice.ts';
+import { describeLeasedKeys } from '../../check/leases.ts';
 import type { Context } from '../../context.ts';
 import type { SourceRecord } from '../../datadir/source-record.ts';
 import { readMemberSummary } from '../../datadir/summary.ts';
@@ -144,7 +145,7 @@ class Restoration {
     }
     assertSilent(this.#oldPeers, member.model.facts);
     const plan = describePlan(member, this.#listSteps(data), {
-      notes: [...notes, ...users],
+      notes: [...notes, ...describeLeasedKeys(result.leasedKeyCount), ...users],
       warnings: allWarnings,
     });
     return { ...plan, absentNames: [], next: this.#describeJoins(stopped, isAuthEnabled) };

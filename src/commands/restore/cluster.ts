@@ -2,7 +2,7 @@
  * The new cluster of a restore: its members, its token, and the directories that this run creates.
  *
  * A run that makes the whole cluster may choose the token and the revision freely. If each host restores its own
- * member, all hosts must compute the same ids and the same revision, so only etcdutl's defaults are possible.
+ * member, all hosts must compute the same ids and the same revision, so both follow from the input and the flags alone.
  */
 import { randomBytes } from 'node:crypto';
 import { join } from 'node:path';
@@ -50,9 +50,14 @@ export function takesMembers({ target, initialCluster }: RestoreRequest): boolea
   return 'allMembers' in target && initialCluster === undefined;
 }
 
-/** Returns whether a random token and a bump can be the defaults. */
+/** Returns whether a random token can be the default. */
 export function hasOwnDefaults(options: RestoreRequest): boolean {
   return !options.isCompatible && isWholeCluster(options);
+}
+
+/** Returns whether the token also depends on the data. A given bump keeps the ids that etcdutl computes on other hosts. */
+export function isTokenDerived(options: RestoreRequest): boolean {
+  return !options.isCompatible && !isWholeCluster(options) && options.bump === undefined;
 }
 
 /** Returns the bump that the options ask for, if any. Throws `restore.bump` if each host would compute another. */

@@ -30,7 +30,7 @@ const FLAGS = {
   },
   'initial-cluster-token': {
     kind: 'text',
-    text: 'Set the token (default: random; etcd-cluster for one member of several)',
+    text: 'Set the token (default: random; for one member of several, derived from the data)',
   },
   'initial-advertise-peer-urls': {
     kind: 'text',
@@ -87,7 +87,7 @@ export const restoreCommand = defineOperation({
   detail: [
     'Checks the data while copying it, writes under a temporary name, verifies the result and then renames it. A failed run leaves nothing behind. The target directory must be absent or empty.',
     'A stopped member or a damaged file is recovered first, as by etcdkit recover, and refused if data would be lost.',
-    'If one run makes the whole cluster, the token is random, and auto raises the revision by the clock, above that of any input. One member of several, and --compat, keep the defaults of etcdutl.',
+    'If one run makes the whole cluster, the token is random, and auto raises the revision above that of any input. For one member of several, the revision rises by 1000000000, and the token also depends on the data, so only hosts that restored the same keys form a cluster. With --bump-revision or --compat, such a member has the ids that etcdutl gives it.',
     'Without --all-members, --name and --initial-cluster, the result is one member on localhost.',
     'The printed steps are those of this host. On a server of k3s or RKE2, it checks the token, writes a plain backup with a raised revision to the directory of --all-members or the current one, and prints the steps that reset the cluster to it.',
     'On a host without etcd, --all-members with a backup of kubeadm also writes a configuration for kubeadm init, and prints the steps for the loss of all nodes of the control plane.',

@@ -1,5 +1,9 @@
 /** Makes all decisions of a restore before anything is written: the cluster, the version, the revision and the edits. */
-import { join } from 'node:path';
+import { join, resolve } from 'node:path';
+import { isDirectory } from '../../base/fs/directory.ts';
+import type { Owner } from '../../base/fs/disk.ts';
+import { readOwner } from '../../base/fs/ownership.ts';
+import type { SourceRecord } from '../../datadir/source-record.ts';
 import { isSameFile } from '../../base/fs/open-file-holders.ts';
 import { Pacer } from '../../base/work/pacer.ts';
 import type { Context } from '../../context.ts';
@@ -8,18 +12,22 @@ import { MEMBER_DIRECTORY } from '../../format/datadir.ts';
 import type { Member } from '../../format/proto/member-json.ts';
 import { assertFree, locateWalDir } from '../../output/member-target.ts';
 import { assertOutside } from '../../output/path.ts';
+import { GatheredLeaves } from '../../store/backend/gathered-leaves.ts';
+import { hashKv } from '../../store/mvcc/hash.ts';
 import { compareVersions, type Version } from '../../store/versions.ts';
-import { type Bump, planBump } from './bump.ts';
+import { type Bump, BUMP_MARGIN, planBump } from './bump.ts';
 import {
   deriveInitialCluster,
   hasLearnerId,
-  hasOwnDefaults,
+  isTokenDerived,
+  isWholeCluster,
   type NewCluster,
   planNewCluster,
   requestedBump,
   resolveLearners,
   takesMembers,
 } from './cluster.ts';
+import { describeSource } from './describe-source.ts';
 import type { RowChanges } from './write/database.ts';
 import { type EditPlan, planEdits } from './write/edits.ts';
 import { findServices } from './host/next-steps.ts';
@@ -52,6 +60,9 @@ export interface RestorePlan extends RestoreStart {
   leftOut: Member[];
   targetVersion: Version;
   bump: Bump | undefined;
+  /** The owner of the new files, unless the place of each target decides. */
+  owner: Owner | undefined;
+  sourceRecord: SourceRecord;
   edits: EditPlan;
   changes: RowChanges;
 }
@@ -73,8 +84,24 @@ export async function planRestore(
   const request = { ...options, learner: resolveLearners(options, listed.members) };
   if (takesMembers(options))
     request.initialCluster = deriveInitialCluster({ ...listed, unstarted }, options, oldMembers);
-  const planned = given ?? (await planTargets(path, request, context));
+  let planned = given ?? (await planTargets(path, request, context));
+  if (isTokenDerived(options)) {
+    const initialClusterToken = await deriveToken(planned.token, source, context);
+    planned = await planNewCluster({ ...request, initialClusterToken });
+  }
   return await planChanges({ ...planned, source, oldMembers, unstarted }, options, context);
+}
+
+/** Returns a token that differs between hosts that restore different keys, but not with the compactions of their inputs. */
+async function deriveToken(
+  given: string,
+  { path, rows, facts }: RestoreSource,
+  context: Context,
+): Promise<string> {
+  const pacer = new Pacer({ signal: context.signal });
+  const leaves = new GatheredLeaves(rows, { name: path, buckets: ['key'] });
+  const { hash } = await hashKv(leaves, { revision: 0, compactRevision: facts.revision, pacer });
+  return `${given}-${facts.revision}-${hash.toString(16)}`;
 }
 
 /** Like {@link planTargets}. Returns undefined if the input has to name the members. */
@@ -93,9 +120,7 @@ async function planTargets(path: string, options: RestoreRequest, context: Conte
   const planned = await planNewCluster(options);
   for (const { target } of planned.locals) {
     if (options.oldDataDir?.length) assertOutside(target.dataDir, ...options.oldDataDir);
-    for (const leftover of assertFree(target)) {
-      context.log.warn({ path: leftover }, 'left behind by an interrupted restore, and may be removed');
-    }
+    assertFree(target);
   }
   logPaths('restoring', path, planned.locals, options, context);
   return planned;
@@ -107,22 +132,21 @@ async function planChanges(
   context: Context,
 ): Promise<RestorePlan> {
   const { source, cluster } = start;
-  const { facts, readOwnRevision } = source;
+  const { facts } = source;
   const { versionMax = facts.version } = options;
   const targetVersion = options.targetVersion ?? [facts.version, versionMax].sort(compareVersions)[0]!;
   const given = listOldDirectories(options);
   const replaced = listReplacedDirectories(start, options);
   const isGiven = ({ path }: OldPaths): boolean => given.some((old) => isSameFile(old.path, path));
-  const oldDirectories = [...given, ...replaced.filter((old) => !isGiven(old))].filter(
-    (old) => !isSourceDirectory(old, source),
-  );
+  const oldPaths = [...given, ...replaced.filter((old) => !isGiven(old))];
   const leftOut = options.forMember
     ? []
     : listLeftOut(await readOldMembers(replaced, context), cluster.members);
   const requested = requestedBump(options);
-  const isRaised = requested === undefined && hasOwnDefaults(options);
-  const amount = requested ?? (isRaised ? 'auto' : 0);
-  const bump = await planBump(amount, { revision: facts.revision, readOwnRevision, oldDirectories }, context);
+  const isRaised = requested === undefined && !options.isCompatible;
+  const amount = requested ?? (isRaised ? (isWholeCluster(options) ? 'auto' : BUMP_MARGIN) : 0);
+  const stoppedRevisions = options.forMember?.stoppedRevisions ?? [];
+  const bump = await planBump(amount, { source, oldPaths, stoppedRevisions }, context);
   const edits = planEdits(cluster, facts, {
     target: targetVersion,
     bump,
@@ -131,12 +155,20 @@ async function planChanges(
   const pacer = new Pacer({ signal: context.signal, progress: context.progress?.('restoring') });
   const compactRevision = options.isCompatible ? undefined : bump?.newRevision;
   const changes = { edits: edits.edits, compactRevision, members: start.locals, pacer };
-  return { ...start, isRaised, leftOut, targetVersion, bump, edits, changes };
+  const owner = options.owner ?? readOldOwner(start, options);
+  const sourceRecord = describeSource(source, options);
+  return { ...start, isRaised, leftOut, targetVersion, bump, owner, sourceRecord, edits, changes };
 }
 
-/** Returns whether an old directory is the input, whose revision is known without a second verification. */
-function isSourceDirectory({ path, walDir }: OldPaths, { directory }: RestoreSource): boolean {
-  return directory !== undefined && isSameFile(path, directory.path) && walDir === directory.walDir;
+/** Returns the owner of the directory that new targets replace, or else the user of the etcd that has one as its data. */
+function readOldOwner(
+  { locals }: NewCluster,
+  { oldDataDir = [], services = [] }: RestoreRequest,
+): Owner | undefined {
+  const targets = locals.map(({ target }) => resolve(target.dataDir));
+  if (process.getuid?.() !== 0 || targets.some(isDirectory)) return undefined;
+  const old = oldDataDir.find(isDirectory);
+  return (old && readOwner(old)) || services.find(({ dataDir }) => targets.includes(dataDir))?.owner;
 }
 
 /** Returns the data directories of this host whose members `--all-members` replaces. */

@@ -32,7 +32,7 @@ export interface RestoreOptions extends RunOptions, HostOptions {
   initialAdvertisePeerUrls?: string | undefined;
   /** Members of the new cluster, as `name=url,…`. With `allMembers`, the default is those of the input. */
   initialCluster?: string | undefined;
-  /** Token of the new cluster. It is random by default, but `etcd-cluster` for one member of several. */
+  /** Token of the new cluster. It is random by default. One member of several adds its data to it, unless `bumpRevision` is set. */
   initialClusterToken?: string | undefined;
   /** Names of the members that do not vote. */
   learner?: readonly string[] | undefined;
@@ -40,7 +40,7 @@ export interface RestoreOptions extends RunOptions, HostOptions {
   targetVersion?: Version | undefined;
   /**
    * Amount to raise the revision by, or `auto`; 0 keeps the revision. The default is `auto` if this run restores the
-   * whole cluster.
+   * whole cluster, and otherwise 1000000000.
    */
   bumpRevision?: number | string | undefined;
   /** Marks the raised revision as compacted. An amount requires it, and `auto` implies it. */

@@ -18,13 +18,14 @@ import { isS3Url } from '../../input/s3/url.ts';
 import { memberAround } from '../../datadir/locate.ts';
 import { describePeers } from '../../datadir/membership.ts';
 import { recognise } from '../../datadir/paths.ts';
+import { BoltView } from '../../store/backend/bolt-view.ts';
 import { openDatabase } from '../../store/database.ts';
 import { assertOriginKnown, originJson } from '../../store/schema/origin.ts';
 import { assertOutside } from '../../output/path.ts';
 import { describeLosses, describeRecovery, verdictJson } from '../../recovery/recover-summary.ts';
 import { type NewCluster, requestedBump } from './cluster.ts';
 import { rehearse, writeDatabases } from './write/database.ts';
-import { describeSource } from './write/describe-source.ts';
+import { describeSource } from './describe-source.ts';
 import { assertOptionsApply, openInputRecovery } from './directory.ts';
 import { afterFailedRecovery, explainDamage, findLikelyCause, isInputDamage } from './explain.ts';
 import { assertIncludedFree } from './write/included.ts';
@@ -217,6 +218,7 @@ async function restoreBackup(input: OpenedInput, options: RestoreRequest): Promi
     const source: RestoreSource = {
       path,
       facts,
+      rows: new BoltView(database.source),
       sizeBytes: database.source.size,
       digest: digest.kind,
       readOwnRevision: undefined,

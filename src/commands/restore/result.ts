@@ -1,5 +1,6 @@
 /** The result of a restore or of its dry run. */
 import { withLogin } from '../../check/advice.ts';
+import { describeLeasedKeys } from '../../check/leases.ts';
 import type { KubeNeeds } from '../../check/kube-needs.ts';
 import { isUnnamed } from '../../datadir/membership.ts';
 import { formatId } from '../../format/ids.ts';
@@ -80,6 +81,8 @@ export interface RestoreResult {
   hash: number | null;
   /** Number of records below the raised revision that were left out, because etcd would delete them at its start. */
   omittedCount: number;
+  /** Number of keys with a lease that return, such as locks. Null for a rescue, and for the `quick` layout. */
+  leasedKeyCount: number | null;
   /** Outcome of the SHA-256 check, or `recovered` if the input was recovered. */
   digest: 'good' | 'skipped' | 'absent' | 'recovered';
   /** Verdict of the recovery, if the input needed one. `consistent`: the cluster had this state. `partial`: data is lost or uncertain. */
@@ -165,6 +168,7 @@ export function makeResult(facts: Facts): RestoreResult {
   const { state, revision } = snapshot;
   const restored = { ...facts, ...choices, oldMembers: state.members, databaseBytes: result.sizeBytes };
   const cautions = listCautions(facts);
+  const leasedKeyCount = facts.isRescue ? null : (result.leasedKeyCount ?? null);
   return {
     path: facts.path,
     dryRun,
@@ -186,6 +190,7 @@ export function makeResult(facts: Facts): RestoreResult {
     recordCount: result.recordCount ?? null,
     hash: result.hash ?? null,
     omittedCount: result.omittedCount ?? 0,
+    leasedKeyCount,
     digest: facts.digest,
     verdict: null,
     layout: facts.layout,
@@ -198,6 +203,7 @@ export function makeResult(facts: Facts): RestoreResult {
       ...choiceNotes(choices, facts),
       ...(facts.isCompatible ? cautions : []),
       ...listNotes(facts),
+      ...describeLeasedKeys(leasedKeyCount),
     ]),
     warnings: renderList([
       ...(facts.isCompatible ? [] : cautions),

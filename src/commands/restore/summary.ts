@@ -3,7 +3,7 @@ import { spaceNeeds, locateWalDir } from '../../output/member-target.ts';
 import { TRAITS } from '../../store/versions.ts';
 import { hasOwnDefaults, isWholeCluster, takesMembers } from './cluster.ts';
 import type { DatabaseResult } from './write/database.ts';
-import { isRescue } from './write/describe-source.ts';
+import { isRescue } from './describe-source.ts';
 import { listIncludedPaths } from './write/included.ts';
 import type { RestorePlan } from './plan.ts';
 import type { RestoreRequest } from './request.ts';
@@ -42,8 +42,8 @@ export function summarizeRestore(
       isTokenRandom: options.initialClusterToken === undefined && hasOwnDefaults(options),
       isRaised: plan.isRaised,
       lacksToken: isOneOfSeveral && options.initialClusterToken === undefined,
-      lacksBump: isOneOfSeveral && options.bump === undefined,
-      isBumpFixed: bump !== undefined && typeof options.bump === 'number' && !options.isCompatible,
+      isBumpFixed:
+        bump !== undefined && (isOneOfSeveral || typeof options.bump === 'number') && !options.isCompatible,
       hasUnconfirmedMembers:
         takesMembers(options) &&
         !source.members &&

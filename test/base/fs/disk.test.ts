@@ -3,6 +3,7 @@ import { closeSync, existsSync, lstatSync, openSync, readFileSync, statSync, wri
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { realDisk } from '../../../src/base/fs/disk.ts';
+import { isWorthWorker } from '../../../src/base/work/worker-job.ts';
 import { ToolError } from '../../../src/errors.ts';
 import { needsLinux } from '../../support/needs.ts';
 import { scratch } from '../../support/scratch.ts';
@@ -74,17 +75,23 @@ test('wraps system errors in a ToolError with the path', async (t) => {
   await assert.rejects(disk.startDataSync(closed), (error) => error instanceof ToolError);
 });
 
-test('copies in the kernel, and keeps the mode and the owner of the copy', needsLinux(), async (t) => {
-  const disk = realDisk();
-  const folder = scratch(t);
-  const [original, path] = [join(folder, 'original'), join(folder, 'copy')];
-  writeFileSync(original, 'hello', { mode: 0o444 });
-  const [from, directory, fd] = [openSync(original, 'r'), openSync(folder, 'r'), disk.create(path, 0o600)];
-  t.after(() => [from, directory, fd].forEach((open) => closeSync(open)));
-  if (process.getuid!() === 0) disk.setOwner(fd, { uid: 1234, gid: 1234 });
-  const attributes = (): number[] => [statSync(path).mode, statSync(path).uid, statSync(path).gid];
-  const before = attributes();
-  assert.equal(await disk.startCopy(directory, fd), false);
-  assert.equal(await disk.startCopy(from, fd), true);
-  assert.deepEqual([readFileSync(path, 'utf8'), attributes()], ['hello', before]);
-});
+test(
+  'copies a large file on another thread, and keeps the mode and the owner of the copy',
+  needsLinux(),
+  async (t) => {
+    const disk = realDisk();
+    const folder = scratch(t);
+    const [original, path] = [join(folder, 'original'), join(folder, 'copy')];
+    const bytes = Buffer.alloc(32_000_001, 'hello');
+    if (!isWorthWorker(bytes.length)) return t.skip('needs two cores');
+    writeFileSync(original, bytes, { mode: 0o444 });
+    const [from, directory, fd] = [openSync(original, 'r'), openSync(folder, 'r'), disk.create(path, 0o600)];
+    t.after(() => [from, directory, fd].forEach((open) => closeSync(open)));
+    if (process.getuid!() === 0) disk.setOwner(fd, { uid: 1234, gid: 1234 });
+    const attributes = (): number[] => [statSync(path).mode, statSync(path).uid, statSync(path).gid];
+    const before = attributes();
+    assert.equal(await disk.startCopy(directory, fd), false);
+    assert.equal(await disk.startCopy(from, fd), true);
+    assert.deepEqual([readFileSync(path).equals(bytes), attributes()], [true, before]);
+  },
+);

@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { spawnSync } from 'node:child_process';
 import {
   existsSync,
   mkdirSync,
@@ -12,7 +13,15 @@ import {
 import { basename, dirname, extname, join } from 'node:path';
 import { after, describe, test } from 'node:test';
 import { type Disk, realDisk } from '../../../src/base/fs/disk.ts';
-import { type StagedFile, stageDirectory, stageFile, syncTree } from '../../../src/base/fs/staging.ts';
+import {
+  type StagedDirectory,
+  type StagedFile,
+  stageDirectory,
+  stagedList,
+  stageFile,
+  stageWithin,
+  syncTree,
+} from '../../../src/base/fs/staging.ts';
 import { temporaryPath } from '../../../src/base/fs/temporary-name.ts';
 import { ToolError } from '../../../src/errors.ts';
 import { plainContext } from '../../../src/context.ts';
@@ -265,4 +274,17 @@ test('rolls a migration back in the reverse order of its commit', async (t) => {
   };
   await assert.rejects(migrate(dataDir, options, plainContext({ disk })), { code: 'io.no-space' });
   assert.deepEqual(changed, ['.snap', '.wal', 'db', 'db', '.wal', '.snap']);
+});
+
+test('removes what a killed run has staged for the same directory, and nothing else', (t) => {
+  const folder = scratch(t);
+  const { pid: ended } = spawnSync('true');
+  const kept = [`.other.etcdkit-${ended}-00000000`, `.out.etcdkit-${process.ppid}-00000000`];
+  const removed = [`.out.etcdkit-${ended}-00000000`, `.out.etcdkit-${process.pid}-00000000`];
+  for (const name of [...kept, ...removed]) mkdirSync(join(folder, name, 'member'), { recursive: true });
+  {
+    using staged = stagedList<StagedDirectory>();
+    stageWithin(realDisk(), staged, join(folder, 'out/a.etcd'), undefined);
+  }
+  assert.deepEqual(readdirSync(folder).sort(), kept);
 });

@@ -142,6 +142,9 @@ describe('edit of a backup', () => {
       const { output } = await editFile(t, { revokeLeases: ['expired'] }, file);
       assert.equal(rowsIn(output, 'lease').length, leaseCount);
     }
+    const copy = join(scratch(t), 'snapshot_2025-01-01_000000.db');
+    copyFileSync(BACKUP, copy);
+    assert.equal(rowsIn((await editFile(t, { revokeLeases: ['expired'] }, copy)).output, 'lease').length, 0);
     // The files of a bundle have this time.
     utimesSync(file, new Date('1980-01-01'), new Date('1980-01-01'));
     await assert.rejects(

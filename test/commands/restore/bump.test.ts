@@ -10,13 +10,16 @@ import { hashkv } from '../../../src/commands/hashkv/hashkv.ts';
 import type { RestoreRequest } from '../../../src/commands/restore/request.ts';
 import { restoreSnapshot } from '../../../src/commands/restore/restore.ts';
 import { type Bump, BUMP_MARGIN, planBump, revisionAbove } from '../../../src/commands/restore/bump.ts';
+import type { SnapshotFacts } from '../../../src/commands/restore/write/source.ts';
 import { listOldDirectories } from '../../../src/commands/restore/old-members.ts';
 import { readRevisionBound } from '../../../src/inspect/old-revision.ts';
 import { BoltView } from '../../../src/store/backend/bolt-view.ts';
+import { buildDatabase, compactedAt, type DatabaseSpec, put, sealed } from '../../store/database-builder.ts';
 import { memberOf } from '../../check/directories.ts';
 import { readDatabaseRows } from '../../support/database-rows.ts';
 import { hastyDisk } from '../../support/faulty-disk.ts';
 import { fixture, readFixture, unpacked } from '../../support/fixtures.ts';
+import { kubernetesDatabase } from '../../support/kubernetes.ts';
 import { NEEDS_LOCKS } from '../../support/needs.ts';
 import { scratch } from '../../support/scratch.ts';
 import { puts } from '../../support/workloads.ts';
@@ -28,10 +31,17 @@ function oldDataDir(): string {
   return join(folder, readdirSync(folder)[0]!);
 }
 
-function auto(revision: number, dir = oldDataDir()): Promise<Bump | undefined> {
-  const oldDirectories = listOldDirectories({ oldDataDir: [dir] });
-  return planBump('auto', { revision, oldDirectories }, plainContext());
+function inputsOf(revision: number, oldDataDir: string[] = [], file = 'snap/snap-3.6.db'): BumpInputs {
+  const rows = new BoltView(new MemorySource(file.startsWith('/') ? readFileSync(file) : readFixture(file)));
+  const source = { facts: { revision } as SnapshotFacts, rows, readOwnRevision: undefined };
+  return { source, oldPaths: listOldDirectories({ oldDataDir }), stoppedRevisions: [] };
 }
+
+function auto(revision: number, dir = oldDataDir()): Promise<Bump | undefined> {
+  return planBump('auto', inputsOf(revision, [dir]), plainContext());
+}
+
+type BumpInputs = Parameters<typeof planBump>[1];
 
 /** Sets the clock before 2020, so that only the inputs decide. */
 const resetClock = (t: TestContext): void => t.mock.timers.enable({ apis: ['Date'], now: 0 });
@@ -70,7 +80,7 @@ describe('the clock', () => {
 
 describe('a bump by number', () => {
   test('adds to the revision of the snapshot', async () => {
-    const options = { revision: 19 };
+    const options = inputsOf(19);
     assert.equal(await planBump(0, options, plainContext()), undefined);
     assert.deepEqual(await planBump(1000, options, plainContext()), {
       amount: 1000,
@@ -97,12 +107,94 @@ describe('a bump by number', () => {
   });
 });
 
+describe('one member of several', () => {
+  const initialCluster = 'a=http://127.0.0.1:1,b=http://127.0.0.1:2';
+  const plan = async (t: TestContext, path: string, name: string, options: Partial<RestoreRequest> = {}) => {
+    const target = {
+      name,
+      dataDir: join(scratch(t), name),
+      peerUrls: `http://127.0.0.1:${name === 'a' ? 1 : 2}`,
+    };
+    const request = { target, initialCluster, initialClusterToken: 'new', dryRun: true, ...options };
+    return await restoreSnapshot(path, request, plainContext());
+  };
+  const backupOf = (t: TestContext, spec: DatabaseSpec): string => {
+    const path = join(scratch(t), 'b.db');
+    writeFileSync(path, sealed(buildDatabase(spec)));
+    return path;
+  };
+  const records = [put(2, 'k'), put(3, 'k', { createRevision: 2, version: 2, value: 'last' })];
+
+  test('raises the revision, and forms a cluster only with hosts that restored the same keys', async (t) => {
+    const a = await plan(t, backupOf(t, { records }), 'a');
+    assert.equal(a.bump?.newRevision, 3 + 1e9);
+    const idOf = async (spec: DatabaseSpec, options = {}) =>
+      (await plan(t, backupOf(t, spec), 'b', options)).clusterId;
+    const compacted = {
+      records: records.slice(1),
+      buckets: { meta: compactedAt({ scheduled: 3, finished: 3 }) },
+    };
+    assert.deepEqual([await idOf({ records }), await idOf(compacted)], [a.clusterId, a.clusterId]);
+    const others = [
+      await idOf({ records: records.slice(0, 1) }),
+      await idOf({ records: [records[0]!, put(3, 'k', { createRevision: 2, version: 2, value: 'other' })] }),
+      await idOf({ records }, { initialClusterToken: 'newer' }),
+    ];
+    assert.equal(new Set([a.clusterId, ...others]).size, 4);
+  });
+
+  test('keeps the token with a given bump, and with the defaults of etcdutl', async (t) => {
+    const path = backupOf(t, { records });
+    for (const [options, newRevision] of [
+      [{ bump: 0 }],
+      [{ bump: 7 }, 10],
+      [{ isCompatible: true }],
+    ] as const) {
+      const { token, bump } = await plan(t, path, 'a', options);
+      assert.deepEqual([token, bump?.newRevision], ['new', newRevision]);
+    }
+  });
+});
+
+test('counts the keys with a lease that return', async (t) => {
+  const options = { target: { dataDir: join(scratch(t), 'data') }, dryRun: true };
+  const restore = (more = {}) =>
+    restoreSnapshot(fixture('snap/snap-3.6.db'), { ...options, ...more }, plainContext());
+  const { leasedKeyCount, notes } = await restore();
+  assert.equal(leasedKeyCount, 2);
+  assert.match(notes.join(), /2 keys with a lease return/);
+  assert.equal((await restore({ until: { revision: 19 } })).leasedKeyCount, 2);
+  assert.equal((await restore({ until: { revision: 12 } })).leasedKeyCount, 0);
+});
+
 describe('a bump from an old data directory', () => {
   test('exceeds every revision that its WAL can have produced', async (t) => {
     resetClock(t);
     const { old, newRevision } = (await auto(3))!;
     assert.ok(old[0]!.revision >= 25);
-    assert.equal(newRevision, old[0]!.revision + 1e9);
+    assert.equal(newRevision, old[0]!.revision + 1e8);
+  });
+
+  test('stays within 32 bits only if the end of the old cluster is known, and without Kubernetes', async (t) => {
+    const [now, clock] = [Date.UTC(2027, 0), 2_209_248_000_000];
+    t.mock.timers.enable({ apis: ['Date'], now });
+    const dir = oldDataDir();
+    const wiped = await (await SimulatedMember.start(t)).directory();
+    const known = inputsOf(3, [dir]);
+    const rows: Array<[string, BumpInputs, number]> = [
+      ['a receipt that is ahead', { ...known, stoppedRevisions: [30, 5000] }, 5000 + 1e8],
+      ['the last that fits', { ...known, stoppedRevisions: [2 ** 31 - 1e8 - 1] }, 2 ** 31 - 1],
+      ['the first that does not', { ...known, stoppedRevisions: [2 ** 31 - 1e8] }, clock],
+      ['a receipt above the clock', { ...known, stoppedRevisions: [clock + 5] }, clock + 5 + 1e9],
+      ['a receipt without a revision', { ...known, stoppedRevisions: [30, undefined] }, clock],
+      ['receipts without old data', { ...inputsOf(3), stoppedRevisions: [30] }, clock],
+      ['a wiped member', inputsOf(1, [dir, wiped]), clock],
+      ['a member behind the backup', inputsOf(9000, [dir]), clock],
+      ['only a later backup', inputsOf(3, [fixture('snap/snap-3.6.db')]), clock],
+      ['Kubernetes', inputsOf(3, [dir], kubernetesDatabase('k8s-small')), clock],
+    ];
+    for (const [what, inputs, expected] of rows)
+      assert.equal((await planBump('auto', inputs, plainContext()))!.newRevision, expected, what);
   });
 
   /** Returns the directory from which the backup of the fixtures was saved. */
@@ -131,7 +223,7 @@ describe('a bump from an old data directory', () => {
     const [first, revision] = await restore(t, { oldDataDir: [source()] });
     assert.equal(
       (await restore(t, { oldDataDir: [source(), first, source()] }))[1],
-      revision + RESTORED_ENTRY_COUNT + 1e9,
+      revision + RESTORED_ENTRY_COUNT + 1e8,
     );
   });
 
@@ -182,7 +274,7 @@ describe('a bump from an old data directory', () => {
     resetClock(t);
     const [dir, revision] = await restore(t, { bump: 'auto' });
     using _ = await lockExclusive(databasePath(dir), { timeoutMs: 10_000 });
-    assert.equal((await auto(19, dir))!.newRevision, revision + BUMP_MARGIN);
+    assert.equal((await auto(19, dir))!.newRevision, revision + 1e8);
   });
 
   test('bounds a directory whose damage spares the last compaction', async (t) => {
@@ -194,7 +286,7 @@ describe('a bump from an old data directory', () => {
     writeFileSync(databasePath(dir), bytes.fill(0, page, page + 4096));
     const { old, newRevision } = (await auto(19, dir))!;
     assert.ok(old[0]!.revision >= revision && old[0]!.revision < revision + bytes.length);
-    assert.equal(newRevision, old[0]!.revision + BUMP_MARGIN);
+    assert.equal(newRevision, old[0]!.revision + 1e8);
   });
 
   /** Zeroes the leaf with the record of `revision`. */
@@ -257,7 +349,7 @@ describe('a bump from an old data directory', () => {
       const given = { ...cluster, services, dryRun: true, ...options };
       return (await restoreSnapshot(fixture('snap/snap-3.6.db'), given, plainContext())).bump?.newRevision;
     };
-    assert.equal(await revisionWith('a'), revision + RESTORED_ENTRY_COUNT + BUMP_MARGIN);
+    assert.equal(await revisionWith('a'), revision + RESTORED_ENTRY_COUNT + 1e8);
     assert.equal(await revisionWith('another'), 19 + BUMP_MARGIN);
     assert.equal(await revisionWith('a', { bump: 0, oldDataDir: [dataDir] }), undefined);
   });

@@ -73,10 +73,9 @@ describe('a restore of the whole cluster', () => {
 });
 
 describe('a restore of one member of several', () => {
-  test('keeps the defaults of etcdutl, and warns about each', async (t) => {
-    const { token, bump, warnings } = await rehearse(t, [POD], ONE_OF_TWO);
-    assert.deepEqual([token, bump], ['etcd-cluster', null]);
-    assert.match(warnings.join('\n'), /--initial-cluster-token[^]*--bump-revision 1000000000/);
+  test('warns about the default token and a fixed bump', async (t) => {
+    const { warnings } = await rehearse(t, [POD], ONE_OF_TWO);
+    assert.match(warnings.join('\n'), /the bump must exceed that too[^]*--initial-cluster-token/);
     assert.deepEqual(
       (await rehearse(t, [POD], { ...ONE_OF_TWO, initialClusterToken: 'new', bump: 0 })).warnings,
       [],

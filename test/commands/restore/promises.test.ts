@@ -71,8 +71,12 @@ for (const version of VERSIONS) {
 }
 
 for (const [archive, inner, flags] of [
-  ['restored-3node-by-3.6', 'r3.6', `--name a ${CLUSTER} --initial-cluster-token tokR`],
-  ['restored-3node-by-3.6', 'r3.6', `--name a ${CLUSTER} --initial-cluster-token tokR --preserve-layout`],
+  ['restored-3node-by-3.6', 'r3.6', `--name a ${CLUSTER} --initial-cluster-token tokR --bump-revision 0`],
+  [
+    'restored-3node-by-3.6',
+    'r3.6',
+    `--name a ${CLUSTER} --initial-cluster-token tokR --bump-revision 0 --preserve-layout`,
+  ],
   [
     'restored-bump1000-by-3.6',
     'rb3.6',
@@ -150,7 +154,7 @@ test('restore --preserve-layout leaves neither deleted values nor the old cluste
   folder.write(DATABASE, buildDatabase({ records, buckets: { meta } }));
   await editRows(folder.path('data'), 'key', { [Buffer.from(records[0]![0]).toString()]: undefined });
   folder.write('backup.db', sealed(folder.read(DATABASE)));
-  await folder.run(`restore ${ALONE} --name a ${CLUSTER} --preserve-layout`);
+  await folder.run(`restore ${ALONE} --name a ${CLUSTER} --preserve-layout --bump-revision 0`);
   const [input, output] = [folder.read('backup.db'), folder.read(RESULT)];
   for (const trace of ['deleted secret', MEMBER.peerUrls[0]!])
     assert.deepEqual([input.includes(trace), output.includes(trace)], [true, false], trace);

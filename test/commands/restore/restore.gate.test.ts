@@ -35,7 +35,7 @@ function restoreA(
   const target = { name: 'a', dataDir, peerUrls: URL_A };
   return restoreSnapshot(
     path,
-    { target, initialCluster: CLUSTER, initialClusterToken: 'tokR', ...over },
+    { target, initialCluster: CLUSTER, initialClusterToken: 'tokR', bump: 0, ...over },
     plainContext(),
   );
 }

@@ -8,7 +8,7 @@ import { nonUtf8Name } from '../../../datadir/upgrade.ts';
 import type { SchemaState } from '../../../store/schema/state.ts';
 import { parseVersion, type Version } from '../../../store/versions.ts';
 import { step, type Step } from '../../../base/text/step.ts';
-import { type Bump, BUMP_MARGIN } from '../bump.ts';
+import type { Bump } from '../bump.ts';
 import { ctlCommand, type PlannedMember } from './next-steps.ts';
 import type { HostService } from '../request.ts';
 
@@ -18,11 +18,10 @@ export interface Choices {
   isTokenRandom: boolean;
   /** Whether the revision was raised by default. */
   isRaised: boolean;
-  /** Whether one member of several was restored without a token, without a bump, or from a data directory. */
+  /** Whether one member of several was restored without a token, or from a data directory. */
   lacksToken: boolean;
-  lacksBump: boolean;
   isDirectoryPerHost: boolean;
-  /** Whether the amount of the bump was given as a number. */
+  /** Whether the bump is a fixed amount. */
   isBumpFixed: boolean;
   /** Whether several members were taken from rows that no raft configuration confirms. */
   hasUnconfirmedMembers: boolean;
@@ -69,11 +68,6 @@ export function choiceWarnings(choices: Choices): string[] {
     warnings.push(
       'with the default token, a member of an earlier restore can join and split the cluster',
       'pass the same new --initial-cluster-token on every host, or use --all-members',
-    );
-  if (choices.lacksBump)
-    warnings.push(
-      'the revision is not raised, so clients such as Kubernetes can see it decrease',
-      `pass --bump-revision ${BUMP_MARGIN} --mark-compacted on every host, or use --all-members`,
     );
   if (choices.hasUnconfirmedMembers)
     warnings.push('check the members: data from etcd 3.4 also lists those from before an earlier restore');

@@ -1,10 +1,10 @@
 /**
- * Makes the databases of the members as copies of a file: of the input, or of the first member. The kernel makes all copies at the
+ * Makes the databases of the members as copies of a file: of the input, or of the first member. All copies are made at the
  * same time.
  */
 import { type FileSource, openFile } from '../../../base/fs/source.ts';
 import type { Disk } from '../../../base/fs/disk.ts';
-import { latin1 } from '../../../base/bytes/order.ts';
+import { compareBytes, latin1 } from '../../../base/bytes/order.ts';
 import type { Pacer } from '../../../base/work/pacer.ts';
 import { awaitAll } from '../../../base/work/together.ts';
 import type { BoltFile } from '../../../format/bolt/file.ts';
@@ -20,6 +20,7 @@ import {
   readBackMismatch,
   RecordedWrites,
   verifyWrittenCopy,
+  whileSyncing,
 } from '../../../store/new-file.ts';
 import type { Edits } from '../../../store/rewrite.ts';
 import type { RequiredDigest, SnapshotFacts } from './source.ts';
@@ -85,15 +86,20 @@ export async function convertCopy(file: NewFile, conversion: Conversion): Promis
   const { bolt, isWalked, pacer } = conversion;
   const { pageSize } = bolt.live;
   const edits = withRemovals(conversion.edits, conversion.facts);
-  const erase = async (runs: Iterable<PageRun>): Promise<void> => {
+  const eachPiece = async (
+    runs: Iterable<PageRun>,
+    visit: (zeros: Uint8Array, offset: number) => void,
+  ): Promise<void> => {
     for (const { id, count } of isWalked ? runs : []) {
       const end = (id + count) * pageSize;
       for (let offset = id * pageSize; offset < end; offset += ZEROS.length) {
-        disk.write(fd, ZEROS.subarray(0, end - offset), offset);
+        visit(ZEROS.subarray(0, end - offset), offset);
         if (pacer.isDue()) await pacer.yieldIfDue();
       }
     }
   };
+  const erase = (runs: Iterable<PageRun>): Promise<void> =>
+    eachPiece(runs, (zeros, offset) => disk.write(fd, zeros, offset));
   disk.truncate(fd, bolt.sizeBytes);
   await erase(bolt.claims.freeRuns());
   // The commit would wait for the zeros on the main thread.
@@ -108,7 +114,15 @@ export async function convertCopy(file: NewFile, conversion: Conversion): Promis
   const older = { ...meta, page: 1 - meta.page, txid: meta.txid - 1n };
   writes.disk.write(fd, encodeMetaPage(older), older.page * pageSize);
   await erase(released);
-  await disk.startSync(fd);
+  await whileSyncing(file, async (written) => {
+    const buffer = new Uint8Array(ZEROS.length);
+    for (const runs of [bolt.claims.freeRuns(), released])
+      await eachPiece(runs, (zeros, offset) => {
+        const found = buffer.subarray(0, zeros.length);
+        written.readInto(offset, found);
+        if (compareBytes(found, zeros) !== 0) throw readBackMismatch(path);
+      });
+  });
   if (!writes.readsBack(path, edits)) throw readBackMismatch(path);
   return meta.highWaterMark * pageSize;
 }

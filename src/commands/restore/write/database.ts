@@ -76,9 +76,11 @@ export interface DatabaseResult {
   zeroedKeys: Uint8Array[];
   /** Undefined for other data than that of Kubernetes, and if the records were not checked. */
   kubernetes: KubeNeeds | undefined;
+  /** Number of live keys with a lease. Undefined if the records were not checked, and for a member whose keys never left. */
+  leasedKeyCount: number | undefined;
 }
 
-type WrittenDatabase = Omit<DatabaseResult, 'layout' | 'zeroedKeys' | 'kubernetes'>;
+type WrittenDatabase = Omit<DatabaseResult, 'layout' | 'zeroedKeys' | 'kubernetes' | 'leasedKeyCount'>;
 
 /** Share of obsolete records from which leaving them out makes up for the second pass over the input. */
 export const HISTORY_SHARE_MIN = 0.5;
@@ -134,7 +136,8 @@ async function withSummary(
   const rows = new BoltView(job.database.source);
   const zeroed = summary?.hasZeroSuspects ? await findZeroedValues(rows, [], pacer) : [];
   const kubernetes = summary && (await readKubeNeeds(summary.kubernetes, rows, { pacer }));
-  return { ...written, layout, zeroedKeys: zeroed.map(({ key }) => fromLatin1(key)), kubernetes };
+  const zeroedKeys = zeroed.map(({ key }) => fromLatin1(key));
+  return { ...written, layout, zeroedKeys, kubernetes, leasedKeyCount: summary?.leasedKeyCount };
 }
 
 async function writePacked(outputs: DatabaseOutputs, job: RunningJob): Promise<WrittenDatabase> {

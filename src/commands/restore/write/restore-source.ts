@@ -1,18 +1,20 @@
 /** The rows from which a restore writes its members: those of a backup, or the result of a recovery. */
 import type { Member } from '../../../format/proto/member-json.ts';
+import type { BackendView } from '../../../store/backend/backend.ts';
 import type { DatabaseOutputs } from './copies.ts';
 import type { DatabaseResult, RowChanges } from './database.ts';
 import type { OldPaths } from '../old-members.ts';
 import type { OldRevision } from '../../../inspect/old-revision.ts';
-import type { RestoreResult } from '../result.ts';
-import type { SnapshotFacts } from './source.ts';
+import type { RequiredDigest, SnapshotFacts } from './source.ts';
 
 export interface RestoreSource {
   path: string;
   facts: SnapshotFacts;
+  /** The unchanged rows. For a file, they are not checked yet. */
+  rows: BackendView;
   /** Undefined if the rows are in no file. */
   sizeBytes: number | undefined;
-  digest: RestoreResult['digest'];
+  digest: RequiredDigest['kind'] | 'recovered';
   /** The input, if it is a data directory. */
   directory?: OldPaths | undefined;
   /** Raft's members, if the input is a data directory. They overrule the rows. */

@@ -1,5 +1,5 @@
 /** Carries out the plan of a restore. All files are staged and verified, then committed with the database last. */
-import { dirname, join, resolve } from 'node:path';
+import { dirname, join } from 'node:path';
 import { isDirectory } from '../../../base/fs/directory.ts';
 import { type Disk, type Owner, writeSynced } from '../../../base/fs/disk.ts';
 import { ownedDisk, readOwner } from '../../../base/fs/ownership.ts';
@@ -11,7 +11,6 @@ import { assertWritable, locateSnapDir, locateWalDir } from '../../../output/mem
 import { hasOwnDefaults, type Local } from '../cluster.ts';
 import type { DatabaseOutput } from './copies.ts';
 import type { DatabaseResult } from './database.ts';
-import { describeSource } from './describe-source.ts';
 import { stageIncluded } from './included.ts';
 import { writeMemberFiles } from './member.ts';
 import type { RestorePlan } from '../plan.ts';
@@ -38,9 +37,8 @@ export async function stageAndCommit(
   options: RestoreRequest,
   context: Context,
 ): Promise<DatabaseResult> {
-  const { locals, source, changes } = plan;
+  const { locals, source, changes, owner } = plan;
   const { pacer } = changes;
-  const owner = options.owner ?? readOldOwner(plan, options);
   using staged = stagedList<StagedDirectory>();
   const places = locals.map((local) => stageMember(local, staged, { disk: context.disk, owner }));
   if (options.included) stageIncluded(context.disk, staged, options.included);
@@ -56,7 +54,7 @@ export async function stageAndCommit(
   ) {
     const files = {
       [RANDOM_TOKEN_NAME]: Buffer.from(String(result.hash ?? '')),
-      [SOURCE_RECORD_NAME]: encodeSourceRecord(describeSource(source, options)),
+      [SOURCE_RECORD_NAME]: encodeSourceRecord(plan.sourceRecord),
     };
     // Only a member directory that this run stages can take them.
     for (const { disk, snapDir } of places.filter(
@@ -92,15 +90,4 @@ function stageMember(
     snapDir,
     path: join(snapDir, DATABASE_NAME),
   };
-}
-
-/** Returns the owner of the directory that new targets replace, or else the user of the etcd that has one as its data. */
-function readOldOwner(
-  { locals }: RestorePlan,
-  { oldDataDir = [], services = [] }: RestoreRequest,
-): Owner | undefined {
-  const targets = locals.map(({ target }) => resolve(target.dataDir));
-  if (process.getuid?.() !== 0 || targets.some(isDirectory)) return undefined;
-  const old = oldDataDir.find(isDirectory);
-  return (old && readOwner(old)) || services.find(({ dataDir }) => targets.includes(dataDir))?.owner;
 }

@@ -59,7 +59,10 @@ test('restored-member-joins-running-cluster: warns only if the old member ids ar
     unwrapped(restoreText(await restore(t, old, ONE_OF_THREE), { isVerbose: false })),
     /warning .*reuses member ids.*\n +warning .*etcdkit member replace/,
   );
-  assert.deepEqual((await restore(t, old, { ...ONE_OF_THREE, initialClusterToken: 'new' })).warnings, []);
+  assert.deepEqual(
+    (await restore(t, old, { ...ONE_OF_THREE, initialClusterToken: 'new', bump: 0 })).warnings,
+    [],
+  );
   assert.deepEqual((await restore(t, old, ALONE)).warnings, []);
 });
 

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
-import fs, { chmodSync, existsSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import fs, { chmodSync, existsSync, readFileSync, statSync, truncateSync, writeFileSync } from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
-import type { Disk } from '../../../../src/base/fs/disk.ts';
+import { type Disk, realDisk } from '../../../../src/base/fs/disk.ts';
 import { FileSource, MemorySource } from '../../../../src/base/fs/source.ts';
 import { isWorthWorker } from '../../../../src/base/work/worker-job.ts';
 import { verifySnapshot } from '../../../../src/check/verify-input.ts';
@@ -12,6 +12,7 @@ import { restoreSnapshot } from '../../../../src/commands/restore/restore.ts';
 import type { RestoreResult } from '../../../../src/commands/restore/result.ts';
 import { snapshotStatus } from '../../../../src/commands/status/status.ts';
 import { plainContext } from '../../../../src/context.ts';
+import { ToolError } from '../../../../src/errors.ts';
 import { readMetas } from '../../../../src/format/bolt/meta.ts';
 import { editBolt } from '../../../../src/format/bolt/tx.ts';
 import { ALARM_TYPE, alarmMember } from '../../../../src/format/proto/rpcpb.ts';
@@ -161,7 +162,29 @@ test('fails instead of waiting for the rest of a short copy', async (t) => {
   });
 });
 
-test('copies by itself if the kernel cannot', async (t) => {
+test('ends if the input shrinks during the copy', async (t) => {
+  const path = await writeBackup(t);
+  const { startCopy } = realDisk();
+  const shrinking: Disk['startCopy'] = (...parameters) => {
+    const copying = startCopy(...parameters);
+    setImmediate(() => truncateSync(path, 8192));
+    return copying;
+  };
+  await assert.rejects(restore(path, {}, { startCopy: shrinking }), ToolError);
+  assert.equal(existsSync(`${path}.out`), false);
+});
+
+test('blames the disk if a free page keeps its content', async (t) => {
+  const path = await writeBackup(t);
+  const { write } = hastyDisk();
+  const at = readFileSync(path).indexOf(SECRET);
+  const forgetful: Disk['write'] = (fd, bytes, position) => {
+    if (at < position || at >= position + bytes.length || bytes.some(Boolean)) write(fd, bytes, position);
+  };
+  await assert.rejects(restore(path, {}, { write: forgetful }), { code: 'defrag.failed' });
+});
+
+test('copies by itself if no other thread can', async (t) => {
   const path = await writeBackup(t);
   const { hash } = await restore(path, {}, { startCopy: async () => false });
   assert.equal((await snapshotStatus(databaseOf(path, 'c'), plainContext())).hash, hash);

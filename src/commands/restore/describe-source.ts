@@ -1,12 +1,12 @@
 /** Describes the source of a restore, so that `member install` can compare the old data with it. */
 import { hostname } from 'node:os';
 import { resolve } from 'node:path';
-import { isThere } from '../../../base/fs/directory.ts';
-import type { SourceRecord } from '../../../datadir/source-record.ts';
-import { formatId } from '../../../format/ids.ts';
-import { isRescued } from '../../../store/schema/origin.ts';
-import type { RestoreRequest } from '../request.ts';
-import type { RestoreSource } from './restore-source.ts';
+import { isThere } from '../../base/fs/directory.ts';
+import type { SourceRecord } from '../../datadir/source-record.ts';
+import { formatId } from '../../format/ids.ts';
+import { isRescued } from '../../store/schema/origin.ts';
+import type { RestoreRequest } from './request.ts';
+import type { RestoreSource } from './write/restore-source.ts';
 
 /** Returns whether the restore is meant to keep every write of the old cluster. */
 export function isRescue({ directory, facts }: RestoreSource, { until }: RestoreRequest): boolean {
