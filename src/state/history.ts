@@ -7,6 +7,8 @@ import { readSource, type State, type StateOptions, type OpenedSource } from './
 export interface HistoryOptions extends StateOptions {
   /** The first revision that the caller reads. */
   firstRevision?: number | undefined;
+  /** The last one. */
+  lastRevision?: number | undefined;
 }
 
 /** A state from which the caller is to read the records of some revisions. */
@@ -26,7 +28,7 @@ export async function readHistory(
   context: Context,
   read: (part: HistoryPart) => Promise<boolean>,
 ): Promise<void> {
-  const { backups, firstRevision = 0 } = options;
+  const { backups, firstRevision = 0, lastRevision } = options;
   await readSource(path, options, context, async (source) => {
     const atPoint = await source.open();
     const lacksHistory = ({ compactRevision }: State): boolean =>
@@ -54,6 +56,8 @@ export async function readHistory(
         if (!isRead) return;
       }
     }
+    if (lastRevision && lastRevision <= newest.revision)
+      for (const { shown } of [atPoint, newest]) shown.endAt(lastRevision);
     await readPart(newest, newest.revision);
   });
 }

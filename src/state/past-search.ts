@@ -135,6 +135,8 @@ interface MissedRequest {
   until: Until | undefined;
   own: Span;
   hasWal: boolean;
+  /** Whether that WAL begins at a restore, as those of the other members then do. */
+  isRestored: boolean;
   isWhole?: boolean | undefined;
 }
 
@@ -181,7 +183,7 @@ export class Misses {
   }
 
   async toError(): Promise<ToolError> {
-    const { backups, until, own, hasWal, isWhole } = this.#request;
+    const { backups, until, own, hasWal, isRestored, isWhole } = this.#request;
     await this.add('later', own);
     const subject = !until
       ? 'the history'
@@ -211,10 +213,13 @@ export class Misses {
           hint: isPoint ? revisions : undefined,
         },
       );
-    const gap = hasWal ? `, and the WAL of ${this.#input} reaches back to none before it` : '';
-    const otherWay = hasWal
-      ? 'try the directory of another member'
-      : `pass the data directory of a member as the input, with ${option('backups', backups)}`;
+    const start = isRestored ? 'begins at a later restore' : 'reaches back to none before it';
+    const gap = hasWal ? `, and the WAL of ${this.#input} ${start}` : '';
+    const otherWay = !hasWal
+      ? `pass the data directory of a member as the input, with ${option('backups', backups)}`
+      : isRestored
+        ? 'pass the data directory from before the restore as the input'
+        : 'try the directory of another member';
     return new ToolError(
       'mvcc.compacted',
       `cannot read ${subject}: no backup in ${backups} holds it${gap}${others}`,

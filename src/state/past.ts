@@ -1,5 +1,6 @@
 /** Finds a point that the input has compacted, by trying its backups in turn. `past-base.ts` tries one. */
 import { basename } from 'node:path';
+import { timeInName } from '../backups/layouts.ts';
 import { parseBackupName } from '../backups/name.ts';
 import { isThere } from '../base/fs/directory.ts';
 import { Pacer } from '../base/work/pacer.ts';
@@ -11,7 +12,7 @@ import type { RevisionRange } from '../recovery/evidence/ranges.ts';
 import type { Until } from '../recovery/evidence/until.ts';
 import { RecoveryInputs } from '../recovery/planner/inputs/inputs.ts';
 import { type BaseOutcome, type Past, type Search, tryBase } from './past-base.ts';
-import { listPastBackups, Misses, type PastBackups, type Span } from './past-search.ts';
+import { listPastBackups, Misses, type PastBackups, peekAtBackup, type Span } from './past-search.ts';
 
 export interface PastRequest {
   /** A backup, or a folder of backups. */
@@ -96,7 +97,7 @@ export async function* openBackupsWithin(
   let next = first;
   const isWanted = ({ revision, compactRevision }: Span): boolean =>
     revision >= next && compactRevision <= last;
-  for (const path of all) {
+  for (const path of await inOrderOfRevision(all, search, input)) {
     if (next > last) return;
     if ((parseBackupName(basename(path))?.revision ?? Infinity) < next) continue;
     const outcome = await tryBackup(path, { ...search, until: undefined, isWanted }, input);
@@ -105,6 +106,24 @@ export async function* openBackupsWithin(
     yield past;
     next = past.plan.revision + 1;
   }
+}
+
+/** A copy has a new time, so only the content orders the backups whose names have none. An unreadable one comes last. */
+async function inOrderOfRevision(
+  paths: string[],
+  { pacer }: Search,
+  { context }: OpenedInput,
+): Promise<string[]> {
+  if (paths.length < 2 || paths.every((path) => !Number.isNaN(timeInName(path)))) return paths;
+  const readRevision = async (path: string): Promise<number> => {
+    using backup = await openInput(path, {}, context);
+    using facts = new InputFacts(pacer);
+    return (await peekAtBackup(backup, facts)).span.revision;
+  };
+  const revisions = new Map<string, number>();
+  for (const path of paths)
+    revisions.set(path, (await readRevision(path).catch(ignoreDataError)) ?? Number.MAX_SAFE_INTEGER);
+  return paths.toSorted((a, b) => revisions.get(a)! - revisions.get(b)!);
 }
 
 /** Returns the member, or a copy of it if it runs. */
@@ -126,9 +145,10 @@ async function startSearch(
     const stopped = await openStopped(input, held);
     member = { input: stopped, wal: new OpenedInput(stopped.walFiles.walDir, {}, stopped.context) };
   }
-  const clusterId =
-    member && (await RecoveryInputs.read([member.wal], facts)).wals[0]?.wal.reader.metadata?.clusterId;
-  const misses = new Misses(input.name, { ...request, hasWal: member !== undefined }, pacer);
+  const wal = member && (await RecoveryInputs.read([member.wal], facts)).wals[0]?.wal;
+  const clusterId = wal?.reader.metadata?.clusterId;
+  const isRestored = wal?.isRestored === true && wal.spans()[0]?.firstIndex === 1;
+  const misses = new Misses(input.name, { ...request, hasWal: member !== undefined, isRestored }, pacer);
   const paths = await listPastBackups({ ...request, clusterId, skipped: input.name }, context);
   return { search: { ...request, member, facts, misses, pacer, disk: context.disk }, ...paths };
 }

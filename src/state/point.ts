@@ -1,14 +1,18 @@
 /** Finds the revision that `--until` names in a state. A time must lie in only one history. */
 import { isDeepStrictEqual } from 'node:util';
 import { timeInName, zoneUncertaintyMs } from '../backups/layouts.ts';
+import { isDirectory } from '../base/fs/directory.ts';
 import { argument, option, type ShellText } from '../base/text/shell.ts';
 import { formatTime } from '../base/text/time.ts';
 import { Pacer } from '../base/work/pacer.ts';
 import { bracketTime, type DatedRevision, isPrecise } from '../check/kube-clock.ts';
 import type { Context } from '../context.ts';
+import { readWal, requireSegments } from '../datadir/wal-reading.ts';
+import { listSegments } from '../format/wal/reader.ts';
 import { type Finding, isDataError, RefusedError, ToolError } from '../errors.ts';
 import { type ListedBackup, listBackups } from '../input/backup-list.ts';
-import { openInput } from '../input/input.ts';
+import { type OpenedInput, openInput } from '../input/input.ts';
+import { openRunningCopy } from '../output/capture/running-copy.ts';
 import { InputFacts } from '../recovery/evidence/facts.ts';
 import { describeRestoreAround } from '../recovery/evidence/restored-bracket.ts';
 import { rowsAt } from '../recovery/evidence/shared-history.ts';
@@ -26,6 +30,8 @@ interface PointRequest {
   path: string;
   inputFlags?: ShellText;
   backups: string | undefined;
+  /** The input, if etcd runs on it. Its span has no WAL then. */
+  running?: OpenedInput | undefined;
 }
 
 /** Throws like `resolveInMember`, and `agreement.cluster` if a backup of another history covers the time too. */
@@ -34,16 +40,24 @@ export async function resolvePoint(
   request: PointRequest,
   context: Context,
 ): Promise<ResolvedUntil & { doubt: Finding | undefined }> {
-  const { until, found, path, backups } = request;
+  const { until, found, path, backups, running } = request;
   const { rows, wal } = span;
   const pacer = new Pacer({ signal: context.signal });
   const point = found ?? (await resolveInMember(until, { ...span, pacer }, { ...request, wal }));
   const { bracket } = point;
   if (backups !== undefined && bracket && !isPrecise(bracket.before, bracket.after ?? bracket))
     await assertOnlyHistory(span, { bracket, path, backups, pacer }, context);
-  const message = wal && describeRestoreAround(point, rows, wal);
+  using copy =
+    !wal && bracket && running && hasFirstSegment(running) ? await openRunningCopy(running) : undefined;
+  const first = copy ? (await readWal(requireSegments(copy.path), 'salvage', pacer)).wal : wal;
+  const message = first && describeRestoreAround(point, rows, first);
   if (message === undefined) return { ...point, doubt: undefined };
   return { ...point, doubt: { code: 'recover.doubt', severity: 'lossy', where: { file: path }, message } };
+}
+
+/** Only the first segment shows a restore. */
+function hasFirstSegment({ files: { walDir } }: OpenedInput): boolean {
+  return walDir !== undefined && isDirectory(walDir) && listSegments(walDir).segments[0]?.index === 0;
 }
 
 interface RivalSearch {

@@ -22,6 +22,7 @@ interface Subject {
 export class ShownDamage {
   readonly #subject: Subject;
   #isShown: ShownState['isShown'];
+  #lastRevision: number | undefined;
   #isJudged = false;
   #suspects = new ZeroSuspects();
 
@@ -32,6 +33,11 @@ export class ShownDamage {
   /** Leaves out the doubts on other keys, unless the doubts are reported already. It takes `latin1` keys. */
   narrow(isShown: (key: string) => boolean): void {
     this.#isShown = isShown;
+  }
+
+  /** Leaves out the doubts on later writes. The state must have this revision. */
+  endAt(revision: number): void {
+    this.#lastRevision = revision;
   }
 
   /** Takes a whole value that the reader shows. */
@@ -65,8 +71,11 @@ export class ShownDamage {
     if (this.#isJudged) return;
     this.#isJudged = true;
     const { judgements, shown, report } = this.#subject;
+    const revision = this.#lastRevision ?? shown.revision;
     for (const judgement of judgements)
-      judgement.listFindings({ ...shown, isShown: this.#isShown }).forEach((finding) => report(finding));
+      judgement
+        .listFindings({ ...shown, revision, isShown: this.#isShown })
+        .forEach((finding) => report(finding));
   }
 
   async reportAll(): Promise<void> {

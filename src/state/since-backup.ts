@@ -1,4 +1,6 @@
 /** Finds what a member holds of its history since one backup. `past.ts` and the audit decide whether they belong together. */
+import { argument, sh } from '../base/text/shell.ts';
+import { step } from '../base/text/step.ts';
 import { Pacer } from '../base/work/pacer.ts';
 import type { EffectiveWal, EntryRange } from '../datadir/effective-wal.ts';
 import { schemaOfView } from '../datadir/schema-reader.ts';
@@ -69,6 +71,9 @@ const readIndex = ({ rows, path }: State): number => schemaOfView(rows, path, ()
 function otherHistory({ backup, member }: Join): RefusedError {
   return new RefusedError('agreement.cluster', `${backup.path} is of another history than ${member.path}`, {
     where: { file: backup.path },
-    hint: `to compare their objects anyway, pass a backup of ${member.path} in its place`,
+    hint: step(
+      'to compare their objects anyway',
+      sh`etcdkit k8s diff ${argument(backup.path)} ${argument(member.path)}${member.ownFlags}`,
+    ),
   });
 }

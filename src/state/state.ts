@@ -348,6 +348,12 @@ function createSource(input: OpenedInput, opening: Opening, options: OpenedOptio
     pasts.push(past);
     return past;
   };
+  const findContinued = async (since: Until | undefined): Promise<Past> => {
+    const past = await findPast({ until: since, isWhole: true });
+    // A whole WAL needs no backup, but that of a wiped member is whole too.
+    if (past.base || (since && (await findPast({ until: undefined, isWhole: true })).base)) return past;
+    throw new ToolError('mvcc.compacted', `the WAL of ${path} continues no backup in ${backups}`);
+  };
   // A time can also lie before a wipe, which leaves no compaction.
   const mayBeEarlier = own.compactRevision > 0 || (until !== undefined && 'timeMs' in until);
   const isSearched = (error: unknown): boolean =>
@@ -358,7 +364,7 @@ function createSource(input: OpenedInput, opening: Opening, options: OpenedOptio
     findPast,
     openPast: (past, revision) => open(past, { until: undefined, revision }),
     async open() {
-      if (history) return await open(await findPast({ until: history.since, isWhole: true }));
+      if (history) return await open(await findContinued(history.since));
       return await open(undefined).catch(async (error: unknown) => {
         if (!isSearched(error)) throw error;
         return await open(await findPast({ until: until ?? { revision: options.revision! } }));
@@ -445,10 +451,11 @@ async function withDecryption(
 }
 
 async function openState(
-  { includedFiles, context }: OpenedInput,
+  input: OpenedInput,
   opening: Opening & { newest: Newest & { takenAtMs: number }; past: Past | undefined },
   options: OpenedOptions,
 ): Promise<State> {
+  const { includedFiles, context } = input;
   const { newest, past, findings, member } = opening;
   const { revision: asked = 0, revisionFlag = '--rev', until, backups, walDir, isFolder } = options;
   const { rows: stored, revision: current, compactRevision, database, wal } = newest;
@@ -462,7 +469,13 @@ async function openState(
   const ownFlags = sh`${context.inputFlags ?? ''}${flag('wal-dir', walDir)}`;
   // With the backup that was chosen, a command for the same state needs no search.
   const inputFlags = sh`${ownFlags}${flag('backups', isFolder ? undefined : (basePath ?? backups))}`;
-  const request = { found: past?.point, path, inputFlags, backups };
+  const request = {
+    found: past?.point,
+    path,
+    inputFlags,
+    backups,
+    running: opening.isLive ? input : undefined,
+  };
   const point =
     until && (await (await import('./point.ts')).resolvePoint(newest, { ...request, until }, context));
   const revision = point?.revision ?? asked;

@@ -47,15 +47,17 @@ export async function readInputHistory(
   {
     shown,
     fromRev,
+    toRev,
     ...options
-  }: InputOptions & Pick<StateOptions, 'shown'> & { fromRev?: number | undefined },
+  }: InputOptions &
+    Pick<StateOptions, 'shown'> & { fromRev?: number | undefined; toRev?: number | undefined },
   context: Context,
   read: (part: HistoryPart) => Promise<boolean>,
 ): Promise<void> {
   if (options.backups === '') assertPointFor(options);
   await readHistory(
     path,
-    { ...toStateOptions(options, context), shown, firstRevision: fromRev },
+    { ...toStateOptions(options, context), shown, firstRevision: fromRev, lastRevision: toRev },
     context,
     read,
   );

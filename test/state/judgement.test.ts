@@ -37,6 +37,10 @@ test('a skipped write is a doubt for the readers of its key, and for no others',
     assert.match((await folder.run(line, 3)).stderr, /key "?k"?: a skipped write may have been/, line);
   for (const line of ['kv get data other', 'kv get data k --rev 3', 'hashkv data --rev 3', 'member ls data'])
     await folder.run(line);
+  for (const reader of ['kv history data k', 'kv events data']) {
+    await folder.run(`${reader} --to-rev 3`);
+  }
+  await folder.run('kv history data k --to-rev 9', 3);
   rmSync(folder.path(DATABASE));
   assert.equal((await folder.run('kv get data k', 3)).stdout, 'k\nold\n');
 });

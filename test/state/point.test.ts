@@ -2,10 +2,12 @@
 import assert from 'node:assert/strict';
 import { cpSync } from 'node:fs';
 import { test, type TestContext } from 'node:test';
+import { lockExclusive } from '../../src/base/fs/lock.ts';
 import { put } from '../store/apply/state-machine.ts';
 import { sealed } from '../store/database-builder.ts';
 import { Folder } from '../support/promises.ts';
-import { SimulatedMember } from '../support/simulated-member.ts';
+import { NEEDS_LOCKS } from '../support/needs.ts';
+import { databasePath, SimulatedMember } from '../support/simulated-member.ts';
 import { compact } from '../support/workloads.ts';
 
 const at = (day: number, time: string): string => `2020-03-0${day}T${time}Z`;
@@ -88,6 +90,25 @@ test('a restored member cannot vouch for a time after its backup', async (t) => 
   await readDay('m', at(2, '03:00:05'));
   assert.match((await readDay('m', at(3, '12:00:00'), 3)).stderr, /was restored after/);
   await folder.run(`recover m --until ${at(3, '12:00:00')}`, 3);
+});
+
+test('neither can a restored member that is running', NEEDS_LOCKS, async (t) => {
+  const { folder, member, backUp, readDay } = await setUp(t);
+  live(member, 2, '03:00:00', '03:00:10');
+  await backUp('monday.db');
+  await folder.run('restore monday.db --data-dir m --bump-revision 0');
+  using _ = await lockExclusive(databasePath(folder.path('m')), { timeoutMs: 0 });
+  await readDay('m', at(2, '03:00:05'));
+  assert.match((await readDay('m', at(3, '12:00:00'), 3)).stderr, /was restored after/);
+});
+
+test('a put after the point does not dispute a record from before the WAL', async (t) => {
+  const { folder, member } = await setUp(t);
+  member.apply(put('counter', '10'), put('other', 'x'), put('other', 'y'));
+  const firstIndex = member.lastIndex;
+  member.apply(put('counter', '11'), put('other', 'z'));
+  cpSync(await member.directory({ firstIndex }), folder.path('m'), { recursive: true });
+  await folder.run('recover m --until 3');
 });
 
 test('data without times gives that reason, and no hint at backups', async (t) => {

@@ -41,7 +41,7 @@ function describeAge({ path, missingFrom, laterVersionCount }: K8sDeletedResult)
   if (laterVersionCount === 0)
     return `Each object is only as new as ${path}, because no WAL of ${missingFrom} reaches back to it`;
   const found = `The WAL of ${missingFrom} has the last version of ${plural(laterVersionCount, 'object')}`;
-  return `${found}, but has a gap after ${path}. An object that was last written in that gap is only as new as the backup, or is not listed`;
+  return `${found}, but a gap or a restore lies between ${path} and that WAL. An object that was last written in between is only as new as the backup, or is not listed`;
 }
 
 const hasTimes = ({ missingFrom, continuous }: K8sDeletedResult): boolean =>

@@ -1,6 +1,8 @@
 /** Compares two inputs: finds the objects that the older one has and the newer one lacks. */
+import { fromLatin1 } from '../../base/bytes/order.ts';
 import { isDirectory } from '../../base/fs/directory.ts';
 import type { Context } from '../../context.ts';
+import { parseRegistryKey } from '../../format/kube/registry.ts';
 import { qualifiedName } from '../../format/kube/resources.ts';
 import type { JsonObject } from '../../format/proto/json-ids.ts';
 import { listSegments } from '../../format/wal/reader.ts';
@@ -60,6 +62,9 @@ export async function readCompared<T>(
     const opening = { ...toStateOptions({ encryptionConfig, walDir, onFinding }, sharing), includedKeys };
     return await readSource(missingFrom, opening, sharing, async (source) => {
       const compare = async (newer: KubeObjects): Promise<T> => {
+        newer.state.shown.narrow(
+          (key) => parseRegistryKey(fromLatin1(key).toString(), newer.registryPrefix) !== undefined,
+        );
         await newer.checkFile();
         const isBackup = input.walDir === undefined && pointRevision === undefined;
         const operand = older.state.path === inputDisplayName(path) ? path : older.state.path;

@@ -8,6 +8,8 @@ import { describeFirstLoss, type KnownLosses, lacksOnlyTail } from '../../recove
 import type { Recovery } from '../../recovery/recover.ts';
 import type { RestoreRequest } from './request.ts';
 import { pickFirstTarget, locateWalDir } from '../../output/member-target.ts';
+import { argument, option, sh } from '../../base/text/shell.ts';
+import { formatUntil } from '../../recovery/evidence/until-text.ts';
 import { step } from '../../base/text/step.ts';
 
 /** Throws `UsageError` if an option for directories is given with a file, or the reverse. */
@@ -38,16 +40,20 @@ export async function openInputRecovery(
   const { name, context } = input;
   for (const output of [target.dataDir, locateWalDir(target)]) assertOutside(output, name, walDir ?? name);
   const { openRecovery } = await import('../../recovery/recover.ts');
-  const refusal = acceptLoss ? undefined : (known: KnownLosses) => lossError(known, input, walDir);
+  const refusal = acceptLoss ? undefined : (known: KnownLosses) => lossError(known, input, options);
   return await openRecovery(base ? [input, base] : [input], { ...options, refusal }, context);
 }
 
-function lossError(plan: KnownLosses, input: OpenedInput, walDir: string | undefined): RefusedError {
+function lossError(plan: KnownLosses, input: OpenedInput, options: RestoreRequest): RefusedError {
+  const { sourceWalDir, base, until } = options;
+  const point = until
+    ? sh` ${[...(base === undefined ? [] : [argument(base)]), option('until', formatUntil(until))]}`
+    : '';
   const loss = describeFirstLoss(lacksOnlyTail(plan) ? { ...plan, affected: [] } : plan);
   const isWalMissing = input.isDirectory && listNames(input.walFiles.walDir).length === 0;
   const remedy = isWalMissing
     ? 'use --source-wal-dir if the WAL is elsewhere'
-    : step('to see all losses', recoverCommand(input.name, walDir));
+    : step('to see all losses', sh`${recoverCommand(input.name, sourceWalDir)}${point}`);
   return new RefusedError('recover.loss', `restoring ${input.name} can lose data: ${loss}`, {
     hint: lacksOnlyTail(plan) ? 'pass --keep-tail' : [remedy, '--accept-loss restores what is left'],
   });

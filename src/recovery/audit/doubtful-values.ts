@@ -155,9 +155,9 @@ function isAlteredKey(candidate: Candidate): boolean {
   );
 }
 
-/** Returns the `latin1` keys of the records that differ from their write. `unmatched` are live records that equal no put. */
+/** Returns the `latin1` keys of the records that differ from their write. `unmatched` are the records that are live at `revision`, and equal no put. */
 export async function findAltered(
-  unmatched: readonly RecordPosition[],
+  { unmatched, revision }: { unmatched: readonly RecordPosition[]; revision: number },
   span: LoggedSpan,
   state: StoredState,
   pacer: Pacer,
@@ -169,7 +169,9 @@ export async function findAltered(
   const resembling = new Set<string>();
   /** The keys of the records that may be damaged, by the key of the put. That key must be missing, and not written again. */
   const renamed = new Map<string, string>();
-  for await (const { put, candidates } of candidatesIn(span, unmatched, state, pacer)) {
+  for await (const { put, candidates: all } of candidatesIn(span, unmatched, state, pacer)) {
+    // A put after the point of `--until` has replaced its record, which can be older than the WAL.
+    const candidates = all.filter(({ place }) => place.revisionMin <= revision);
     const name = latin1(put.key);
     const own = candidates.filter(({ record }) => latin1(record.key) === name);
     const other = candidates.findLast((candidate) => !own.includes(candidate) && isAlteredKey(candidate));

@@ -81,8 +81,10 @@ export async function* auditValues(
       `a damaged input has another copy of ${plural(disputedCount, 'value')} of ${name}, and no WAL entry decides`,
     );
   const altered = new Set<string>();
+  const pointRevision = audit.claim.until ? audit.result.revision : Infinity;
   for (const span of unmatched.length > 0 ? spans : [])
-    for (const key of await findAltered(unmatched, span, source, audit.pacer)) altered.add(key);
+    for (const key of await findAltered({ unmatched, revision: pointRevision }, span, source, audit.pacer))
+      altered.add(key);
   if (altered.size > 0)
     yield reportLoss('values', `${name} contradicts its WAL in ${plural(altered.size, 'key')}`);
   yield nameKeys(altered, 'conflict');

@@ -19,7 +19,7 @@ import { isFromStart } from './same-history.ts';
 import type { ScannedWal } from './scans.ts';
 
 /** Returns whether something shows that a WAL is of another history than the result. */
-export function isOfOtherHistory(scan: ScannedWal, { result, ownWals }: AuditCase): boolean {
+export function isOfOtherHistory(scan: ScannedWal, { claim, result, ownWals }: AuditCase): boolean {
   const { wal } = scan;
   const own = [...ownWals].map((other) => other.wal);
   const { nodeId, clusterId } = wal.reader.metadata ?? {};
@@ -31,7 +31,11 @@ export function isOfOtherHistory(scan: ScannedWal, { result, ownWals }: AuditCas
   const ids = [...result.schema.members.map(({ id }) => id), ...result.schema.removedMembers];
   const isStranger =
     nodeId !== undefined && !ids.includes(nodeId) && schemaTraitsOf(result.schema).keepsBucketsCurrent;
-  return (isStranger && wal.lastIndex <= result.index) || (wal.isRestored && own.some(isFromStart));
+  // `--until` can name a point before a restore, which gives new ids and new indexes. `restores.ts` checks that.
+  const mayBeLater = claim.until !== undefined && wal.isRestored && ownWals.size === 0;
+  return (
+    (isStranger && !mayBeLater && wal.lastIndex <= result.index) || (wal.isRestored && own.some(isFromStart))
+  );
 }
 
 /** Marks the databases beside a WAL as of another history, so that their other keys are named. */

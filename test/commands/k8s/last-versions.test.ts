@@ -5,6 +5,9 @@ import { test, type TestContext } from 'node:test';
 import { parse } from 'yaml';
 import { lockExclusive } from '../../../src/base/fs/lock.ts';
 import type { K8sDeletedResult } from '../../../src/commands/k8s/deleted.ts';
+import { ENTRY_TYPE } from '../../../src/format/proto/raftpb.ts';
+import { internalRaftRequest } from '../../../src/format/proto/rpcpb.ts';
+import { appendTo } from '../../support/member-copy.ts';
 import { put, remove } from '../../store/apply/state-machine.ts';
 import { sealed, text } from '../../store/database-builder.ts';
 import { runCommand } from '../../support/command.ts';
@@ -195,3 +198,26 @@ for (const hasGap of [true, false])
       {},
     );
   });
+
+test('refuses the backup from before a wipe, although the new WAL is whole', async (t) => {
+  const { backup } = await tell(t, UPDATE);
+  const wiped = await SimulatedMember.start(t);
+  wiped.apply(put(keyOf('other'), valueOf('other', 'today')), ...puts(20));
+  const dataDir = await wiped.directory();
+  assert.equal((await runCommand(['k8s', 'deleted', backup, dataDir])).exitCode, 4);
+  assert.equal((await runCommand(['k8s', 'deleted', backup, dataDir, '--since', '1h'])).exitCode, 2);
+});
+
+test('does not call the source of a restore another history, although the ids and the indexes are new', async (t) => {
+  const { backup } = await tell(t, UPDATE);
+  const dataDir = join(scratch(t), 'data');
+  await runCommand(['restore', backup, '--data-dir', dataDir]);
+  appendTo(dataDir, (writer) => {
+    const data = internalRaftRequest.encode({ header: { id: 1n }, ...remove(keyOf('app')) });
+    writer.entry({ index: 2, term: 2, type: ENTRY_TYPE.normal, data });
+    writer.state({ term: 2, vote: 0n, commit: 2 });
+  });
+  const { exitCode, stdout, stderr } = await runCommand(['k8s', 'deleted', backup, dataDir]);
+  assert.equal(exitCode, 3, stderr);
+  assert.match(stdout, /ConfigMap +app/);
+});

@@ -21,7 +21,7 @@ const OTHER_COUNT = 800;
 const REGRESSION_COUNT = REGRESSIONS.filter(({ number }) => number < READERS_START).length;
 const FIRST_COUNT = TOTAL_COUNT - REGRESSION_COUNT - (SCENARIOS.length - 1) * OTHER_COUNT;
 /** The first try of the readers in each tier, and the one after its last, counted from `READERS_START`. */
-const READER_TRIES = { fast: [0, 32], gate: [32, 260], full: [260, 3950] } as const;
+const READER_TRIES = { fast: [0, 32], gate: [32, 260], full: [260, 5000] } as const;
 /** Tries in one test. The runner ends a process that is silent for too long. */
 const BATCH_SIZE = 200;
 
