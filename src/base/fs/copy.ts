@@ -17,6 +17,6 @@ export async function copyInWorker(from: number, to: number, signal?: AbortSigna
   if (!isWorthWorker(request.sizeBytes)) return false;
   const worker = spawnWorker('copy');
   using job = startJob<boolean>(worker, request);
-  using _ = signal && addAbortListener(signal, job.cancel);
+  using _ = signal && addAbortListener(signal, () => job.cancel());
   return await Promise.race([job.result, once(worker, 'exit').then(() => false)]);
 }

@@ -60,7 +60,7 @@ export async function kvEvents(
     const isWanted = keyFilter(range);
     const previous = new PreviousRecords(state);
     const pacer = new Pacer({ signal: context.signal, progress: context.progress?.('reading') });
-    let isRead: boolean | Promise<boolean> = true;
+    let isRead = true as boolean | Promise<boolean>;
     await eachRecord(
       rows,
       { pacer, report },

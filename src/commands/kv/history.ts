@@ -89,7 +89,7 @@ export async function kvHistory(
     const compacted = finishedCompaction(state);
     const pacer = new Pacer({ signal: context.signal, progress: context.progress?.('reading') });
     summary.compactRevision = Math.min(summary.compactRevision, state.compactRevision);
-    let isRead: boolean | Promise<boolean> = true;
+    let isRead = true as boolean | Promise<boolean>;
     await eachRecord(
       state.rows,
       { pacer, report: state.report },

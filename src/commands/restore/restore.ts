@@ -240,7 +240,7 @@ async function restoreSource(
   { given, began, ...options }: RestoreRequest & { given: NewCluster | undefined; began: number },
   context: Context,
 ): Promise<RestoreResult> {
-  const { isAuthEnabled = false } = source.facts.state;
+  const { isAuthEnabled } = source.facts.state;
   options.forMember?.onSource({ source: describeSource(source, options), isAuthEnabled });
   const plan = await planRestore(source, given, options, context);
   const result = options.dryRun ? await rehearsePlan(plan) : await stageAndCommit(plan, options, context);
