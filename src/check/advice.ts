@@ -31,6 +31,8 @@ export interface Advice {
   recover?: RecoverAdvice;
   /** Flags that each command needs to read the input, with a leading space. */
   inputFlags?: ShellText;
+  /** Whether `member restore` works on this host. */
+  canRestoreMember?: boolean;
 }
 
 const PLAIN_STEPS = {
@@ -73,8 +75,9 @@ const RECOVER_REASONS = {
 };
 
 /** Returns the advice in words and commands. */
-export function adviceSteps({ step: action, recover, inputFlags = sh`` }: Advice): Step[] {
-  const steps = action ? describeAction(action, inputFlags) : [];
+export function adviceSteps(advice: Advice): Step[] {
+  const { step: action, recover, inputFlags = sh`` } = advice;
+  const steps = action ? describeAction(action, advice) : [];
   if (!recover) return steps;
   const { reason, path, walDir, output } = recover;
   const replace = step(
@@ -89,7 +92,7 @@ export function adviceSteps({ step: action, recover, inputFlags = sh`` }: Advice
   ];
 }
 
-function describeAction(action: AdvisedAction, inputFlags: ShellText): Step[] {
+function describeAction(action: AdvisedAction, { inputFlags = sh``, canRestoreMember }: Advice): Step[] {
   if (action.kind === 'hint') return action.hint;
   if (!('path' in action)) return toSteps(PLAIN_STEPS[action.kind]);
   const file = argument(action.path);
@@ -98,7 +101,7 @@ function describeAction(action: AdvisedAction, inputFlags: ShellText): Step[] {
   const steps: Record<typeof action.kind, [words: string, command: ShellText]> = {
     restore:
       action.kind === 'restore' && action.hasDigest
-        ? ['to restore it', restore]
+        ? ['to restore it', canRestoreMember ? memberRestoreCommand(action.path) : restore]
         : ['it has no SHA-256; to restore it', unsealed],
     defrag: [
       'only the freelist is damaged and no key is affected; repair it',
@@ -150,6 +153,11 @@ export function digestHint(path: string): Step {
 export function restoreCommand(path: string, old: readonly string[] = []): ShellText {
   const flags = old.map((directory) => sh`--old-data-dir ${argument(directory)}`);
   return sh`etcdkit restore ${argument(path)} --all-members ${[argument(freeName('out')), flags]}`;
+}
+
+/** Returns the command that makes this host the first member of a new cluster. Without a backup, it rescues the host's data. */
+export function memberRestoreCommand(backup?: string, flags: readonly ShellText[] = []): ShellText {
+  return sh`etcdkit ${[sh`member restore`, backup === undefined ? '' : argument(backup), flags]}`;
 }
 
 /** Returns the command that checks an input. */

@@ -18,9 +18,8 @@ export interface SourceRecord {
   term?: number | undefined;
   index: number;
   revision: number;
-  /** Name of the host on which the restore ran, and the address at which its peers reach it. */
+  /** Name of the host on which the restore ran. */
   hostname: string;
-  address?: string | undefined;
   /** The input and its separate WAL directory on that host. Empty for a stream. */
   paths: string[];
 }
@@ -43,21 +42,11 @@ export function readSourceRecord(path: string): SourceRecord | undefined {
 
 function isRecord(value: unknown): value is SourceRecord {
   const fields = (value ?? {}) as Partial<SourceRecord>;
-  const {
-    isRescue,
-    clusterId = '',
-    members,
-    term = 0,
-    index,
-    revision,
-    hostname,
-    address = '',
-    paths,
-  } = fields;
+  const { isRescue, clusterId = '', members, term = 0, index, revision, hostname, paths } = fields;
   if (typeof isRescue !== 'boolean' || !Array.isArray(members) || !Array.isArray(paths)) return false;
   const ids = members.map((member: { id?: unknown } | null) => member?.id);
   return (
     [term, index, revision].every(Number.isSafeInteger) &&
-    [clusterId, hostname, address, ...paths, ...ids].every((text) => typeof text === 'string')
+    [clusterId, hostname, ...paths, ...ids].every((text) => typeof text === 'string')
   );
 }

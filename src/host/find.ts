@@ -7,7 +7,7 @@ import { argument, sh } from '../base/text/shell.ts';
 import { ToolError } from '../errors.ts';
 import { memberDatabasePath } from '../datadir/paths.ts';
 import { step } from '../base/text/step.ts';
-import { dataDirOf, findMisleadingLink, type Host, runsInContainer } from './host.ts';
+import { dataDirOf, findMisleadingLink, hasEditableService, type Host, runsInContainer } from './host.ts';
 import { findProgram } from './program.ts';
 import { isSidecar, readContainers } from './readers/container.ts';
 import { findOtherInstallation, readDistributions } from './readers/distribution.ts';
@@ -50,6 +50,18 @@ function listNativeServices(root: Root, units: ReturnType<typeof readUnits>): Ho
   const withData = units.filter((unit) => isDirectory(`${dataDirOf(unit)}/member`));
   const stopped = readStoppedPod(root, withData);
   return stopped.length > 0 ? stopped : withData;
+}
+
+/** Returns whether `member restore` would find one etcd here. It asks no container engine, and no process. */
+export function canRestoreMember(rootPath?: string): boolean {
+  try {
+    const root = new Root(rootPath ?? defaultRootPath());
+    const [host, ...others] = root.isForeign ? [] : listNativeServices(root, readUnits(root));
+    return host?.service !== undefined && others.length === 0 && hasEditableService(host);
+  } catch (error) {
+    if (error instanceof ToolError) return false;
+    throw error;
+  }
 }
 
 /** Returns the root. It is foreign if it is a copy of this machine, whose etcd runs. Throws `io.not-a-directory`. */

@@ -253,6 +253,10 @@ export function describeUnmanaged(host: Host): string | undefined {
 export const runsInContainer = ({ kind }: Pick<Host, 'kind'>): boolean =>
   kind === 'docker' || kind === 'podman';
 
+/** Returns whether `member restore` and the joins work. Both need a service whose list of members can be changed. */
+export const hasEditableService = ({ kind }: Pick<Host, 'kind'>): boolean =>
+  kind === 'kubeadm' || kind === 'systemd';
+
 /** Returns whether the host's own program manages the membership, the settings and the restore. */
 export const isRancher = ({ kind }: Pick<Host, 'kind'>): boolean => kind === 'k3s' || kind === 'rke2';
 

@@ -1,6 +1,7 @@
 /** The record of the clusters that a restore has replaced on this host. Ids are in hex. */
 import { basename } from 'node:path';
 import { option, sh, type ShellText } from '../base/text/shell.ts';
+import { step, type Step } from '../base/text/step.ts';
 import { assertReadableVersion, parseStored, readMarker } from '../format/stored-version.ts';
 import { type Host, stopRecordPath } from './host.ts';
 
@@ -65,21 +66,40 @@ export function readRestoreRecord(
   return Array.isArray(awaited) ? { source, awaited: awaited.filter(isMember) } : undefined;
 }
 
-/** Returns the awaited members that have not started as one of `members`. */
+/** Returns the awaited members that have not started as one of `members`, or still lack their vote. */
 export function listUnjoined(
   awaited: readonly AwaitedMember[],
-  members: ReadonlyArray<{ name: string; peerUrls: readonly string[]; hasStarted: boolean }>,
+  members: ReadonlyArray<{
+    name: string;
+    peerUrls: readonly string[];
+    hasStarted: boolean;
+    isLearner: boolean;
+  }>,
 ): AwaitedMember[] {
   const started = members.filter(({ hasStarted }) => hasStarted);
-  const hasJoined = ({ name, peerUrls }: AwaitedMember): boolean =>
-    started.some((one) =>
-      peerUrls.length > 0 ? one.peerUrls.some((url) => peerUrls.includes(url)) : one.name.startsWith(name),
-    );
+  const hasJoined = ({ name, peerUrls, isLearner }: AwaitedMember): boolean =>
+    started
+      .filter((one) => isLearner || !one.isLearner)
+      .some((one) =>
+        peerUrls.length > 0 ? one.peerUrls.some((url) => peerUrls.includes(url)) : one.name.startsWith(name),
+      );
   return awaited.filter((member) => !hasJoined(member));
 }
 
-/** Returns the command with which an awaited member joins the restored one. */
-export function joinCommand(
+/** Returns a step for each member that is to join the restored one. The words begin in lower case. */
+export function describeJoins(
+  awaited: readonly AwaitedMember[],
+  restored: { name: string; peerUrls: readonly string[] },
+): Step[] {
+  return awaited.map((member, at) =>
+    step(
+      `${at > 0 ? 'when that has ended, ' : ''}on the host of ${member.name}`,
+      joinCommand(member, restored),
+    ),
+  );
+}
+
+function joinCommand(
   { receipt, needsPeer, isLearner }: AwaitedMember,
   restored: { name: string; peerUrls: readonly string[] },
 ): ShellText {

@@ -43,7 +43,9 @@ for (const [title, history, beforeRevision] of [
 
 test('doctor reports a loss until the running cluster has the data again', () => {
   const losses = (history: string, clusterId: bigint, revision: number): string =>
-    listLosses(catalogOf(history), { clusterId, revision }).join();
+    listLosses(catalogOf(history), { clusterId, revision })
+      .map(({ text }) => text)
+      .join();
   assert.equal(losses('A50/100', 0xan, 50), '');
   assert.match(losses('B50/100', 0xan, 1), /-r50-\S+ has revision 50, and this member only 1/);
   assert.match(losses('A50/100 A1/0', 0xan, 2), /after \S+-r50-\S+ so that .* the newest one, \S+-r1-/);

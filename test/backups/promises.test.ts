@@ -214,7 +214,9 @@ async function assertAgreement(t: TestContext, files: readonly File[], nowMs: nu
   const all = catalog(files.map((file) => ({ ...file, path: join(folder, file.path) })));
   for (const { newest: running, openFall } of all)
     assert.equal(
-      listLosses(all, running!).join().includes(`after ${openFall?.before.path}, so`),
+      listLosses(all, running!).some(
+        ({ text, path }) => path === openFall?.before.path && text.includes(`after ${path}, so`),
+      ),
       openFall !== undefined,
     );
 

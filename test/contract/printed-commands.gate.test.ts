@@ -30,13 +30,12 @@ const PAYLOADS = {
   'the form of a hint': 'a: etcdkit $(mark)',
 };
 const PROGRAMS =
-  'etcdkit etcdctl etcd kubectl systemctl ssh scp tar mv cp mkdir ls chown chgrp chmod setfacl install sed flock timeout date xz test k3s'.split(
+  'etcdkit etcdctl etcd kubectl systemctl tar mv cp mkdir ls chown chgrp chmod setfacl install sed flock timeout date xz test k3s'.split(
     ' ',
   );
 const COMMAND_LINE = new RegExp(`^ +(?:# )?((?:${PROGRAMS.join('|')}) .*)`, 'gm');
 const STUB = `#!/bin/sh
 for word; do case $word in --) break;; --mark*) mark;; esac; done
-case $0 in */ssh) shift; eval "$*";; */scp) eval ": $3";; esac
 `;
 const K3S_SERVER = 'k3s/var/lib/rancher/k3s/server';
 const SERVE_URLS = ['--listen-client-urls=http://127.0.0.1:0', '--advertise-client-urls=http://127.0.0.1:0'];
@@ -81,8 +80,8 @@ function backupWith(name: string, url: string): Uint8Array {
   return sealed(buildDatabase({ records, buckets: { members } }));
 }
 
-test('the stubs notice a second command, an option and a remote command', (t) => {
-  assert.equal(stubShell(t)("  ls $(mark)\n  ls --mark\n  ssh a ls '$(mark)'\n  ls '$(mark)'").length, 3);
+test('the stubs notice a second command and an option', (t) => {
+  assert.equal(stubShell(t)("  ls $(mark)\n  ls --mark\n  ls '$(mark)'").length, 2);
 });
 
 for (const [title, name] of Object.entries(PAYLOADS)) {

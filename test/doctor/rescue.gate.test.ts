@@ -47,8 +47,7 @@ for (const version of ['3.4', '3.6'] as const)
       const site = await withLaggard(t, version);
       const [a, , c] = site.nodes;
       const { commands } = await restore(a, a.dataDir, '--keep-tail');
-      const verbs = commands.map((command) => /^scp|stop --restored|install|start/.exec(command)?.[0]);
-      assert.equal(verbs.join(), 'scp,scp,stop --restored,stop --restored,install,install,install,start');
+      assert.deepEqual(commands, [`etcdkit member restore --root ${a.root}`]);
       assertDone(await member(a, 'stop', '--restored=out/a.etcd'));
       assertRefused(await member(c, 'install', 'out/c.etcd'), /has 3 writes that the restore lacks/);
       const stopped = await member(c, 'stop', `--restored=out/a.etcd/${RECORD}`);
@@ -56,7 +55,7 @@ for (const version of ['3.4', '3.6'] as const)
       assert.ok(!existsSync(c.path(MANIFEST)));
 
       const [, printed] = /etcdkit (recover .*)/.exec(stopped.stderr)!;
-      assert.ok(printed!.includes(a.dataDir) && printed!.includes(c.dataDir));
+      assert.ok(!printed!.includes(a.dataDir) && printed!.includes(c.dataDir));
       await runCommand(printed!.split(' '), { directory: site.folder });
       await restore(c, 'rescued.db');
       for (const node of site.nodes) {
@@ -89,8 +88,8 @@ test('tells a rescue from a return to an earlier state', { skip }, async (t) => 
   const inVolume = ['member', 'install', 'out/c.etcd', '--data-dir', c.dataDir, '--dry-run'];
   assertRefused(await runCommand(inVolume, { directory: site.folder }), /has 3 writes/);
 
-  const { revision, commands } = await restore(a, 'backup.db');
-  assert.doesNotMatch(commands.join(), /--restored/);
+  const { revision, steps } = await restore(a, 'backup.db');
+  assert.doesNotMatch(JSON.stringify(steps), /--restored/);
   await assertGivesUp(3);
   await write('recover', a.dataDir, '-o', 'earlier.db', `--until=${revision - 1}`);
   for (const words of [['earlier.db'], [a.dataDir, '--keep-tail', `--until=${revision - 1}`]]) {
@@ -112,8 +111,11 @@ test('accounts for the members that a restore leaves out, also when they return'
   await succeeded(a.etcdctl('snapshot', 'save', join(site.folder, 'backup.db')));
   await Promise.all([b.stop(), c.stop()]);
   const alone = `--initial-cluster=a=${a.peerUrl}`;
-  const { commands } = await restore(a, 'backup.db', alone);
-  assert.deepEqual(commands.slice(0, -1), Array(2).fill('ssh -t 127.0.0.1 etcdkit member stop'));
+  const { commands, steps: printed } = await restore(a, 'backup.db', alone);
+  assert.match(
+    printed.at(-1)!.text,
+    /member stop on every other old host.* --gone NAME .* for (?:b and c|c and b)/,
+  );
   assert.doesNotMatch(commands.join(), /--gone/);
   assertRefused(await member(a, 'install', 'out/a.etcd'), /leaves out (?:b and c|c and b)/);
   assertRefused(await member(a, 'install', 'out/a.etcd', '--gone=b'), /leaves out c/);
@@ -125,9 +127,10 @@ test('accounts for the members that a restore leaves out, also when they return'
   await c.untilServing();
   const { cause, steps } = await diagnose(a);
   assert.equal(cause?.id, 'old-cluster');
-  assert.deepEqual(steps[0]!.commands, commands.slice(0, -1));
+  assert.match(steps[0]!.text, /member stop on the hosts of (?:b and c|c and b)/);
+  assert.deepEqual(steps[0]!.commands, []);
   // The data of this host no longer lists them, and the backup alone gives no command.
-  assert.equal((await restore(a, 'backup.db', alone)).commands.length, 1);
+  assert.doesNotMatch(JSON.stringify((await restore(a, 'backup.db', alone)).steps), /member stop/);
 });
 
 test('an unfinished install is not healthy, whatever cluster runs', { skip }, async (t) => {

@@ -239,7 +239,11 @@ export class Runbook {
   }
 
   /** Runs blocks in one shell on each host, on all hosts at once. The shell must exit with `code`. */
-  async run(names: string, hosts: readonly Host[], { code = 0, input = '' } = {}): Promise<void> {
+  async run(
+    names: string,
+    hosts: readonly Host[],
+    { code = 0, input = '', edit = (script: string): string => script } = {},
+  ): Promise<void> {
     const scripts = names.split(' ').map((name) => {
       const script = this.#blocks.get(name);
       assert.ok(script, `there is no block ${name}`);
@@ -247,7 +251,7 @@ export class Runbook {
       return script;
     });
     // The blocks share their variables. `set -e` ignores a failure in an && list, so each line is checked.
-    const script = scripts.join('').replaceAll(/^(?!#).* && .*$/gm, '$& || exit');
+    const script = edit(scripts.join('')).replaceAll(/^(?!#).* && .*$/gm, '$& || exit');
     for (const result of await Promise.all(hosts.map((host) => host.shell(script, input))))
       assert.equal(result.code, code, `${script}\n${result.output}`);
   }

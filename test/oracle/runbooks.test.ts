@@ -87,6 +87,14 @@ const garble = (text: string) => (bytes: Buffer) => {
   return bytes.fill('?', offset, offset + 1);
 };
 
+/** Runs the last steps of "All members are gone", with which other runbooks end. `flags` are added to `restore`. */
+async function restoreByHand(hosts: Hosts, backup: string, flags = ''): Promise<void> {
+  const book = new Runbook('all-members-gone');
+  hosts[0].variables['BACKUP'] = backup;
+  await book.run('3a', [hosts[0]], { edit: (script) => script.replace('--all-members', `${flags} $&`) });
+  await book.run('4a', hosts);
+}
+
 async function quorumLost(book: Runbook, hosts: Hosts): Promise<void> {
   const keys = await startWithKeys(hosts);
   const [survivor, ...lost] = hosts;
@@ -101,8 +109,8 @@ async function quorumLost(book: Runbook, hosts: Hosts): Promise<void> {
   book.observe(status);
 
   await book.run('1a', hosts);
-  await book.run('2a 3a', [survivor]);
-  await book.run('3b', hosts);
+  await book.run('2a', [survivor]);
+  await restoreByHand(hosts, 'rescued.db');
   await assertServes(
     hosts.map((host) => host.etcd),
     keys,
@@ -224,7 +232,8 @@ async function noSpace(book: Runbook, [host]: Hosts): Promise<void> {
   });
 
   assert.match(await fail(host, fill), /database space exceeded/);
-  await book.run('3a 4a 5a 6a 6b', [host]);
+  await book.run('3a 4a 5a', [host]);
+  await restoreByHand([host], 'edited.db');
   const kept = Object.entries(keys).filter(([key]) => !key.startsWith('/registry/events/'));
   await assertServes([host.etcd], Object.fromEntries(kept));
 }
@@ -276,8 +285,8 @@ async function failedUpgrade(book: Runbook, hosts: Hosts): Promise<void> {
   book.observe(await first.failToStart());
 
   await book.run('1a', hosts);
-  await book.run('2a 3a', [first]);
-  await book.run('3b', hosts);
+  await book.run('2a', [first]);
+  await restoreByHand(hosts, 'stopped.db', '--target-version 3.5');
   await assertServes(
     hosts.map((host) => host.etcd),
     keys,
@@ -291,10 +300,12 @@ async function lostRootPassword(book: Runbook, [host]: Hosts): Promise<void> {
   book.observe(await fail(host, 'etcdctl --user root:guess get key'));
   book.observe(await fail(host, 'etcdctl get key'));
 
-  // The second run finds the files of the first, and each run repeats its restore.
+  // The second run finds the files of the first.
   for (const password of ['other', 'new-secret']) {
-    await book.run('1a 2a 3a 4a 4a', [host], { input: `${password}\n` });
-    await book.run('4b', [host], { input: `${password}\n` });
+    await book.run('1a 2a 3a', [host], { input: `${password}\n` });
+    host.variables['ETCDCTL_USER'] = `root:${password}`;
+    await restoreByHand([host], 'edited.db');
+    delete host.variables['ETCDCTL_USER'];
     await ask({ ...host.etcd, user: `root:${password}` }, ['put', password, 'v']);
     keys[password] = digestOf('v');
   }
@@ -326,7 +337,7 @@ async function noValidBackup(book: Runbook, [host]: Hosts): Promise<void> {
 
   await book.run('1a', [host]);
   await book.run('2a', [host], { code: 3 });
-  await book.run('3a 3b', [host]);
+  await restoreByHand([host], 'rescued.db');
   await assertServes([host.etcd], keys);
 }
 

@@ -22,9 +22,11 @@ export const SECTIONS = {
   compactedPoint: ['docs/guides/inspect.md', 'Read a point that is compacted'],
   serveBackup: ['docs/guides/serve.md', 'Serve a backup'],
   serveDirectory: ['docs/guides/serve.md', 'Serve a data directory'],
-  allMembersGone: ['docs/guides/runbooks/all-members-gone.md', 'With kubeadm, systemd or Docker'],
+  allMembersGone: ['docs/guides/runbooks/all-members-gone.md', 'With Docker'],
+  restoreCluster: ['docs/guides/restore.md', 'Restore the cluster'],
+  restoreInReadme: ['README.md', 'Restore a cluster'],
   wayBack: ['docs/guides/restore.md', 'Return to the data from before a restore'],
-  quorumLost: ['docs/guides/runbooks/quorum-lost.md', 'With kubeadm, systemd or Docker'],
+  quorumLost: ['docs/guides/runbooks/quorum-lost.md', 'With Docker'],
   deletedNamespace: ['docs/guides/runbooks/deleted-namespace.md', 'With Kubernetes'],
 } as const;
 

@@ -19,8 +19,6 @@ export type Words = string & { readonly [KIND]?: never };
 export type ShellPart = ShellText | ShellWord | number | bigint | '' | readonly ShellPart[];
 
 const PLAIN_WORD = /^[\w@%+=:,./-]+$/;
-/** A name that never resolves (RFC 6761). */
-const NO_HOST = 'HOST.invalid';
 
 /** Builds a command. A placeholder must not stand directly inside quotes, or in a comment. */
 export function sh(source: TemplateStringsArray, ...parts: readonly ShellPart[]): ShellText {
@@ -62,29 +60,6 @@ export function withOperands(values: readonly string[], options: ShellPart): She
 /** Returns whether the host of a URL is a name or an address. etcd also accepts `$( )` there. */
 export function isHostName(host: string): boolean {
   return /^(?:\w[\w.-]*|\[[\da-f:.]+\])$/i.test(host);
-}
-
-/** ssh can pass a host to a shell through `ProxyCommand`, so one that is not a name or an address is replaced. */
-const sanitizeHost = (host: string): string => (isHostName(host) ? host : NO_HOST);
-
-/** Returns a command that runs on the host of a URL, with a terminal. It is quoted again for the shell there. */
-export function overSsh(host: string, command: ShellText): ShellText {
-  const name = sanitizeHost(host).replaceAll(/[[\]]/g, '');
-  const isPlain = command.split(' ').every((word) => PLAIN_WORD.test(word));
-  return sh`ssh -t ${argument(name)} ${isPlain ? command : argument(command)}`;
-}
-
-/** Returns a command that copies a tree to the host of a URL. `name` must be plain: some versions pass it to a shell. */
-export function copyOverSsh(host: string, source: string, name: string): ShellText {
-  // scp reads a colon before the first slash as the end of a host.
-  const local = /^[^/]*:/.test(source) ? `./${source}` : source;
-  return sh`scp -rp ${argument(local)} ${argument(`${sanitizeHost(host)}:${name}`)}`;
-}
-
-/** Returns a command that copies a tree from the host of a URL. Older versions of scp pass `source` to a shell there. */
-export function copyFromSsh(host: string, source: string, name: string): ShellText {
-  const remote = PLAIN_WORD.test(source) ? source : 'PATH';
-  return sh`scp -rp ${argument(`${sanitizeHost(host)}:${remote}`)} ${argument(name)}`;
 }
 
 /**

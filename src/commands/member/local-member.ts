@@ -58,14 +58,14 @@ const API_NOT_CHECKED =
   'the API server is not checked: kubectl or admin.conf is missing, or another user can change it';
 
 /** Returns the error `member.refused`. */
-export const refusal = (verb: string, reason: string, hint: string): RefusedError =>
+export const refusal = (verb: string, reason: string, hint: Hint): RefusedError =>
   new RefusedError('member.refused', `cannot ${verb} this member: ${reason}`, { hint });
 
 /** Returns the error `member.refused` for a need of the gate. A fault of this host comes before those of the others. */
 export function gateRefusal(verb: string, { need, reason }: UnmetNeed, model?: ClusterModel): RefusedError {
   const fault = model && findOwnFault(need, model);
   return fault === undefined
-    ? refusal(verb, reason, adviceForNeed(need, model?.facts.host))
+    ? refusal(verb, reason, adviceForNeed(need, model?.facts))
     : refusal(verb, `${fault}; also, ${reason}`, 'Repair this host first, as etcdkit doctor shows.');
 }
 

@@ -1,11 +1,10 @@
 /** Compares the old data of a host with the source of a restore, and refuses a rescue that would drop writes. */
-import { hostname } from 'node:os';
 import { dirname } from 'node:path';
-import { freeName, isThere } from '../../base/fs/directory.ts';
-import { isSameFile } from '../../base/fs/open-file-holders.ts';
+import { freeName } from '../../base/fs/directory.ts';
 import { plural } from '../../base/text/humanize.ts';
-import { argument, copyFromSsh, sh } from '../../base/text/shell.ts';
+import { argument, sh } from '../../base/text/shell.ts';
 import { Pacer } from '../../base/work/pacer.ts';
+import { recoverCommand } from '../../check/advice.ts';
 import { findLaterWrites } from '../../check/later-writes.ts';
 import type { Context } from '../../context.ts';
 import type { SourceRecord } from '../../datadir/source-record.ts';
@@ -38,9 +37,9 @@ export async function compareOldData(
   const writes = `${later.isIncomplete ? 'at least ' : ''}${plural(later.count, 'write')}`;
   if (!source.isRescue || acceptLoss)
     return [`the restore gives up ${writes} after revision ${source.revision}; the old data keeps them`];
-  const reason = `${old.memberDir} has ${writes} that the restore lacks, because its source was behind this member`;
+  const reason = `${old.memberDir} has ${writes} that the restore lacks, because its source on ${source.hostname} was behind this member`;
   throw new RefusedError('member.refused', `${refusal.start}: ${reason}. ${refusal.override}`, {
-    hint: planJoin(old, source),
+    hint: planRescue(old),
   });
 }
 
@@ -56,19 +55,11 @@ function compareOtherHistory(old: OldFiles, { source, acceptLoss, refusal }: Com
   });
 }
 
-/** Returns the commands that recover from the old data and the source together. */
-function planJoin({ memberDir, walDir }: OldFiles, source: SourceRecord): Step[] {
-  const own = [memberDir, ...(dirname(walDir) === memberDir ? [] : [walDir])];
-  const isHere = source.hostname === hostname() && source.paths.every(isThere);
-  const isOwn = (path: string): boolean => [...own, dirname(memberDir)].some((one) => isSameFile(one, path));
-  const paths = source.paths.filter((path) => !isHere || !isOwn(path));
-  const inputs = isHere ? paths : paths.map((_, at) => freeName(at === 0 ? 'rescue-source' : 'rescue-wal'));
-  const copies = (isHere ? [] : paths).map((path, at) =>
-    step(
-      `to keep them, copy ${at === 0 ? 'the source of the restore' : 'its WAL'} to this host`,
-      copyFromSsh(source.address ?? source.hostname, path, inputs[at]!),
-    ),
+/** Names only the data of this host. The path of the source may hold the new cluster by now. */
+function planRescue({ memberDir, walDir }: OldFiles): Step {
+  const recover = recoverCommand(memberDir, dirname(walDir) === memberDir ? undefined : walDir);
+  return step(
+    'to keep them, rescue from this member instead; with it stopped, run this, and follow its steps',
+    sh`${recover} --keep-tail -o ${argument(freeName('rescued', '.db'))}`,
   );
-  const recover = sh`etcdkit recover ${[...own, ...inputs].map(argument)} --keep-tail -o ${argument(freeName('rescued', '.db'))}`;
-  return [...copies, step('with this member stopped, join both, and restore the result', recover)];
 }

@@ -7,9 +7,9 @@ import { join, resolve } from 'node:path';
 import { isThere } from '../../base/fs/directory.ts';
 import { removeTree } from '../../base/fs/remove-tree.ts';
 import { joinWithAnd } from '../../base/text/humanize.ts';
-import { argument, option, sh, type ShellText } from '../../base/text/shell.ts';
+import { option, type ShellText } from '../../base/text/shell.ts';
 import { listSteps, renderList, type Step, step } from '../../base/text/step.ts';
-import { LOGIN_ADVICE } from '../../check/advice.ts';
+import { LOGIN_ADVICE, memberRestoreCommand } from '../../check/advice.ts';
 import { describeLeasedKeys } from '../../check/leases.ts';
 import type { Context } from '../../context.ts';
 import type { SourceRecord } from '../../datadir/source-record.ts';
@@ -19,7 +19,7 @@ import { describeOtherCa, hasOtherCa, readApiServerKeys } from '../../host/api-s
 import { KEPT_PREFIX } from '../../host/doctor/gather/nearby.ts';
 import { isExpectedData } from '../../host/doctor/model.ts';
 import { dataPlaceOf, runsInContainer } from '../../host/host.ts';
-import { type AwaitedMember, joinCommand, listUnjoined, readRestoreRecord } from '../../host/replaced.ts';
+import { type AwaitedMember, describeJoins, listUnjoined, readRestoreRecord } from '../../host/replaced.ts';
 import { sharingInputs } from '../../input/input.ts';
 import { assertSpace } from '../../output/member-target.ts';
 import {
@@ -202,13 +202,15 @@ class Restoration {
     if (source.isRescue) return { warnings: [...own, ...doubts], notes: [] };
     const { sentences, knownNames } = describeGivenUp(this.#accounts.stopped, source);
     const warnings = [...own, ...sentences];
-    if (warnings.length > 0) return { warnings, notes: [] };
+    // Data that an earlier command has set aside does not show how far the cluster has come.
+    const isOwnCurrent = findCurrentData(this.#member) !== undefined;
+    if (sentences.length > 0 || (own.length > 0 && isOwnCurrent)) return { warnings, notes: [] };
     const { store, settings } = this.#member.model.facts;
     const names = [...(store.hasKeys ? [settings.name] : []), ...knownNames];
     const after = `after revision ${source.revision}`;
     return names.length > 0
       ? { warnings, notes: [`the data of ${joinWithAnd(names)} has no write ${after}`] }
-      : { warnings: [`it is unknown which writes ${after} the restore gives up`], notes: [] };
+      : { warnings: [...warnings, `it is unknown which writes ${after} the restore gives up`], notes: [] };
   }
 
   #listSteps({ result }: RestoredData): MemberStep[] {
@@ -227,10 +229,7 @@ class Restoration {
   }
 
   #describeJoins(awaited: readonly AwaitedMember[], needsLogin: boolean | undefined): Step[] {
-    const { settings } = this.#member.model.facts;
-    const joins = awaited.map((one, at) =>
-      step(`${at > 0 ? 'when that has ended, ' : ''}on the host of ${one.name}`, joinCommand(one, settings)),
-    );
+    const joins = describeJoins(awaited, this.#member.model.facts.settings);
     return [...(needsLogin && joins.length > 0 ? [step(`on each host, ${LOGIN_ADVICE}`)] : []), ...joins];
   }
 
@@ -240,10 +239,7 @@ class Restoration {
       ...stopped.map((word) => option('stopped', word)),
       ...gone.map((name) => option('gone', name)),
     ];
-    return (
-      fromCommand?.repeat() ??
-      sh`etcdkit ${[sh`member restore`, backup === undefined ? '' : argument(backup), flags]}`
-    );
+    return fromCommand?.repeat() ?? memberRestoreCommand(backup, flags);
   }
 
   async run(): Promise<MemberRestorePlan> {

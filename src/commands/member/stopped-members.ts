@@ -9,6 +9,7 @@ import { RefusedError, UsageError } from '../../errors.ts';
 import { formatId, isMemberCalled } from '../../format/ids.ts';
 import type { Member } from '../../format/proto/member-json.ts';
 import type { DoctorFacts } from '../../host/doctor/facts.ts';
+import { haveCommonUrl } from '../../host/doctor/model.ts';
 import type { AwaitedMember } from '../../host/replaced.ts';
 import { refusal } from './local-member.ts';
 import type { OldCluster } from './old-data.ts';
@@ -48,6 +49,7 @@ export function accountFor(old: OldCluster, { stopped: words, gone }: Claims, fa
   const stranger = gone.find((text) => !isKnown(text));
   if (stranger !== undefined)
     throw new UsageError('usage', `--gone ${stranger} names no old member; ${others}`);
+  const hasMoved = !old.members.some(({ peerUrls }) => haveCommonUrl(peerUrls, facts.settings.peerUrls));
   const stopped = new Map<Member | string, StoppedMember>();
   for (const receipt of words.map((word) => word.trim())) {
     const parsed = parseReceipt(receipt);
@@ -59,7 +61,7 @@ export function accountFor(old: OldCluster, { stopped: words, gone }: Claims, fa
       throw refusal(
         'restore',
         `the receipt of ${parsed.name} is of another cluster; ${others}`,
-        'Leave it out.',
+        'Leave it out. Afterwards, that host can join with etcdkit member replace --copy-from NAME.',
       );
     if (member && isGone(member))
       throw new UsageError('usage', `${labelOf(member)} has a receipt, so --gone cannot name it too`);
@@ -67,7 +69,7 @@ export function accountFor(old: OldCluster, { stopped: words, gone }: Claims, fa
       throw new UsageError('usage', `there are two receipts of ${parsed.name}; pass only its latest`);
     const { name = parsed.name, peerUrls = [], isLearner = false } = member ?? {};
     // Its own data may not lead it to this host.
-    const needsPeer = !isOfCluster || parsed.data !== 'whole';
+    const needsPeer = !isOfCluster || parsed.data !== 'whole' || hasMoved;
     stopped.set(member ?? parsed.name, {
       name: name || parsed.name,
       peerUrls,

@@ -1,4 +1,5 @@
 /** The `recover` command. */
+import { canRestoreMember } from '../../host/find.ts';
 import { parseUntil } from '../../recovery/evidence/until-text.ts';
 import type { Flags } from '../../ui/flags.ts';
 import { identityFlags } from '../../ui/input-access.ts';
@@ -51,6 +52,7 @@ export const recoverCommand = defineOperation({
       lost,
       command,
       inputFlags: identityFlags(identity),
+      canRestoreMember: result.output !== null && canRestoreMember(),
       isVerbose: verbose,
     });
     return { text, verdict: result.verdict };

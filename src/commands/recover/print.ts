@@ -2,7 +2,7 @@
 import { showBytes } from '../../base/bytes/order.ts';
 import { humanizeBytes, plural, withCommas } from '../../base/text/humanize.ts';
 import { argument, option, sh, type ShellText } from '../../base/text/shell.ts';
-import { restoreCommand } from '../../check/advice.ts';
+import { memberRestoreCommand, restoreCommand } from '../../check/advice.ts';
 import { flagText } from '../../ui/flags.ts';
 import {
   commandOfHistory,
@@ -28,13 +28,15 @@ interface RecoverTextOptions {
   command: ShellText;
   /** The flags that another command needs to read the inputs, each with a leading space. */
   inputFlags?: ShellText | undefined;
+  /** Whether `member restore` works on this host. */
+  canRestoreMember?: boolean;
   isVerbose: boolean;
 }
 
 /** Returns the text result, from the verdict to the next step. */
 export function recoverText(
   result: RecoverResult,
-  { lost, command, inputFlags = sh``, isVerbose }: RecoverTextOptions,
+  { lost, command, inputFlags = sh``, canRestoreMember = false, isVerbose }: RecoverTextOptions,
 ): string {
   const { paths, output, appliedEntries, revision, untilDescription } = result;
   const losses = joinPageLosses(result.losses);
@@ -75,7 +77,11 @@ export function recoverText(
     text += labeledLine('written', `${output}, revision ${revision}, ${humanizeBytes(result.sizeBytes!)}`);
     if (isVerbose) text += line('SHA-256', result.sha256!);
   }
-  return text + (isVerbose ? tookLine(result.tookMs) : '') + nextStep(result, { command, inputFlags });
+  return (
+    text +
+    (isVerbose ? tookLine(result.tookMs) : '') +
+    nextStep(result, { command, inputFlags, canRestoreMember })
+  );
 }
 
 /** Replaces the overlapping ranges of damaged pages with one loss for each outcome. The JSON keeps them apart. */
@@ -110,7 +116,11 @@ function groupLines({ doubt, keyCount: count, examples }: AffectedKeys, lost: st
 
 function nextStep(
   result: RecoverResult,
-  { command, inputFlags }: Record<'command' | 'inputFlags', ShellText>,
+  {
+    command,
+    inputFlags,
+    canRestoreMember,
+  }: { command: ShellText; inputFlags: ShellText; canRestoreMember: boolean },
 ): string {
   const { output: backup, verdict, laterPaths, targetVersion } = result;
   const version = targetVersion ? sh` ${option('target-version', targetVersion)}` : '';
@@ -132,6 +142,7 @@ function nextStep(
     result.untilDescription === null
       ? 'To restore it'
       : 'For single objects or keys, use k8s extract or kv restore. To roll the whole cluster back';
+  if (backup !== null && canRestoreMember) return stepLines(goal, memberRestoreCommand(backup));
   if (backup !== null)
     return stepLines(
       goal,

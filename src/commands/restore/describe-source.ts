@@ -15,8 +15,7 @@ export function isRescue({ directory, facts }: RestoreSource, { until }: Restore
 
 export function describeSource(source: RestoreSource, request: RestoreRequest): SourceRecord {
   const { facts, clusterId, members = facts.state.members } = source;
-  const { operand = source.path, sourceWalDir, services = [] } = request;
-  const [peerUrl = ''] = services.flatMap(({ peerUrls = [] }) => peerUrls);
+  const { operand = source.path, sourceWalDir } = request;
   return {
     isRescue: isRescue(source, request),
     clusterId: clusterId === undefined ? undefined : formatId(clusterId),
@@ -25,7 +24,6 @@ export function describeSource(source: RestoreSource, request: RestoreRequest): 
     index: facts.state.consistentIndex ?? 0,
     revision: facts.revision,
     hostname: hostname(),
-    address: URL.parse(peerUrl)?.hostname,
     paths: [operand, sourceWalDir ?? []]
       .flat()
       .filter(isThere)

@@ -141,8 +141,8 @@ export interface HostService {
   flags: readonly ShellText[];
   /** Whether the `member` commands can stop and start it. */
   isManaged: boolean;
-  /** Whether the API server of this host uses it. */
-  isControlPlane?: boolean;
+  /** Whether `member restore` works for it. */
+  canRestoreMember?: boolean;
   name: string;
   /** The advertised peer URLs, if the settings have any. */
   peerUrls?: readonly string[] | undefined;

@@ -96,10 +96,13 @@ export async function verifyInputs(
   const isNightly = summary || maxAge !== undefined || newest !== undefined;
   // A summary has one line per backup, so notices about unpacking go to the log.
   const context = summary ? { ...outer, notice: (line: string) => outer.log.info({}, line) } : outer;
+  let hasMember: Promise<boolean> | undefined;
   const verifyListed = async ({ path }: ListedBackup): Promise<VerifyReport> => {
     const walDir = options.walDir ?? (await findHostWal(path, outer));
     const report = await verifyInput(path, { ...checks, walDir }, context);
-    return { ...report, next: { ...report.next, inputFlags: context.inputFlags ?? sh`` } };
+    const canRestoreMember =
+      report.next.step?.kind === 'restore' && (await (hasMember ??= findMember(outer)));
+    return { ...report, next: { ...report.next, inputFlags: context.inputFlags ?? sh``, canRestoreMember } };
   };
   const verifyLists = async (lists: readonly BackupList[]): Promise<VerifyResult> =>
     toResult(lists, await verifySeries(lists, { ...options, isNightly, verify: verifyListed }, context));
@@ -178,6 +181,11 @@ async function findHostWal(path: string, { environment, notice }: Context): Prom
   const walDir = host && settingPath(host, 'wal-dir');
   if (walDir !== undefined) notice?.(`using the WAL in ${walDir}, from ${host!.source}`, 'routine');
   return walDir;
+}
+
+async function findMember({ environment }: Context): Promise<boolean> {
+  const { canRestoreMember } = await import('../../host/find.ts');
+  return canRestoreMember(environment['ETCDKIT_ROOT'] || undefined);
 }
 
 /** Expands the operands, unless they are WALs. */

@@ -100,7 +100,7 @@ const MACHINE = {
   'member-stopped': {
     summary: 'etcdkit has stopped this member',
     advice: 'Run etcdkit member start.',
-    avoid: 'Do not start it while its cluster is being restored: run etcdkit member install instead.',
+    avoid: 'Do not start it while its cluster is being restored: it would bring the old cluster back.',
   },
   'restore-unfinished': {
     summary: 'a restore is unfinished on this host',
@@ -205,7 +205,7 @@ const STORAGE = {
   'unused-restore': {
     summary: 'a restored directory has never been started',
     advice: (place) =>
-      `If etcd is to use it, check the data path in ${place}, and install it as in "etcdkit runbook all-members-gone". Otherwise remove it.`,
+      `If etcd is to use it, check the data path in ${place}, and install it with etcdkit member install. Otherwise remove it.`,
   },
   'backup-ahead': {
     summary: 'a backup has data that the cluster lacks, as after a wipe',
@@ -238,8 +238,7 @@ const DATA = {
   },
   'data-wiped': {
     summary: 'the data of this member is missing',
-    advice:
-      'If the data lies elsewhere, correct the path. If the member has peers, name one with --peer. If all data is lost, restore a backup as in "etcdkit runbook all-members-gone".',
+    advice: 'If the data lies elsewhere, correct the path. If the member has peers, name one with --peer.',
     avoid: 'Do not just start it: etcd panics, or founds an empty cluster.',
   },
   'data-incompatible': {
@@ -282,6 +281,11 @@ const CLUSTER = {
     summary: 'the cluster from before the restore runs again, and this member has the new one',
     advice: 'Run etcdkit member stop on the hosts of the old cluster.',
     avoid: 'Do not replace this member, and do not let clients write to the old cluster.',
+  },
+  'members-missing': {
+    summary: 'the restore is unfinished, because not all members have joined',
+    advice: 'Run the command that member restore has printed on each of their hosts.',
+    avoid: 'Do not start those members on their old data: they would bring the old cluster back.',
   },
   'other-cluster': {
     summary: 'this member belongs to another cluster than its peers',
@@ -336,7 +340,7 @@ const CLUSTER = {
   },
   'no-quorum': {
     summary: 'this member has no quorum, because too few voters answer',
-    advice: `${ASK_OTHERS} If their data is lost for good, build a new cluster from this member, as in "etcdkit runbook quorum-lost".`,
+    advice: ASK_OTHERS,
     avoid: 'Do not use --force-new-cluster: members that still run would exit as removed.',
   },
   'never-started': {

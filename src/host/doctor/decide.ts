@@ -19,6 +19,7 @@ import {
   votersIn,
 } from './model.ts';
 import type { DoctorReport } from './report.ts';
+import { canRestoreHere, listMissingMembers } from './restore-steps.ts';
 import { proveLeaderChanges, proveSlowSyncs } from './slowness.ts';
 import { describeQuota, isFullOfLiveKeys, isNearQuota, quotaShareOf } from './space.ts';
 import { proveDowngrade, proveMisfits, proveOtherProgram } from './versions.ts';
@@ -115,7 +116,7 @@ function proveMissingRestore({ facts, data, entry, peers }: ClusterModel): strin
     const other = facts.isRunning && facts.store.clusterId;
     return (
       isInstallPending(facts) && [
-        `member install was interrupted, according to ${stop.path}`,
+        `member ${stop.install?.receipts ? 'restore' : 'install'} was interrupted, according to ${stop.path}`,
         ...(other ? [`etcd runs cluster ${other}, and the restored one is ${stop.clusterId}`] : []),
       ]
     );
@@ -136,8 +137,16 @@ function proveOldCluster({ facts, outsiders }: ClusterModel): string[] | false {
   return (
     old.length > 0 && [
       `cluster ${old[0]!.clusterId} runs on ${namesOf(old)}`,
-      `member install has replaced it on this host with cluster ${facts.store.clusterId}`,
+      `a restore has replaced it on this host with cluster ${facts.store.clusterId}`,
     ]
+  );
+}
+
+function proveMissingMembers(model: ClusterModel): string[] | false {
+  const names = listMissingMembers(model).map(({ name }) => name);
+  return (
+    model.facts.status?.reads === true &&
+    names.length > 0 && [`member restore has begun this cluster, which still lacks ${joinWithAnd(names)}`]
   );
 }
 
@@ -253,6 +262,7 @@ const TABLE: readonly Row[] = [
     'learner',
     ({ facts, entry }) => entry?.isLearner && hasLeader(facts) && !facts.status!.reads && ['it has no vote'],
   ],
+  ['members-missing', proveMissingMembers, 'join'],
   [
     'restore-unfinished',
     ({ facts: { host, isRunning } }) =>
@@ -405,8 +415,12 @@ export function decide(model: ClusterModel): Decision {
     return { verdict: 'CAUSE FOUND', cause, warnings, steps: [step] };
   }
   warnings.push(...matchRows(SLOWNESS, model));
-  if (servesThroughQuorum(model))
-    return { verdict: 'HEALTHY', cause, warnings: [...warnings, ...matchRows(WARNINGS, model)], steps: [] };
+  if (servesThroughQuorum(model)) {
+    const steps = local.flatMap(({ fix }): PlannedStep[] =>
+      fix?.kind === 'restore' && canRestoreHere(model.facts) ? [{ do: 'fix', fix }] : [],
+    );
+    return { verdict: 'HEALTHY', cause, warnings: [...warnings, ...matchRows(WARNINGS, model)], steps };
+  }
   const isDown = !isRunning && unobserved === undefined;
   return { verdict: 'UNDECIDED', cause, warnings, steps: isDown ? [gated('start', model)] : [] };
 }

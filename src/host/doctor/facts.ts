@@ -148,6 +148,7 @@ const FIX = z.discriminatedUnion('kind', [
   z.object({ kind: z.literal('move'), moves: z.array(z.object({ from: text, to: text })) }),
   z.object({ kind: z.literal('renew'), manifests: texts, certDir: z.optional(text) }),
   z.object({ kind: z.literal('save'), path: text }),
+  z.object({ kind: z.literal('restore'), path: text }),
   z.object({ kind: z.literal('migrate'), version: text }),
 ]);
 
@@ -224,6 +225,15 @@ const HOST = z.object({
   stop: z.optional(z.extend(STOP_RECORD, { path: text, hasRunSince: z.optional(flag) })),
   /** The clusters that the restore of the current data has replaced on this host. */
   replacedIds: z.optional(z.array(id)),
+  /** The members that were to join when `member restore` made the current data, and the record that lists them. */
+  awaited: z.optional(
+    z.object({
+      path: text,
+      members: z.array(
+        z.object({ name: text, peerUrls: texts, isLearner: flag, receipt: text, needsPeer: flag }),
+      ),
+    }),
+  ),
   /** The units that etcd depends on, and that are not active. */
   inactiveUnits: z.array(z.object({ name: text, hasFailed: flag })),
   freeBytes: count,

@@ -1,5 +1,6 @@
 /** Decides whether an action is safe. `doctor` asks before it prints one, and the `member` commands before they run one. */
 import { humanizeBytes, plural } from '../../base/text/humanize.ts';
+import { step, type Step } from '../../base/text/step.ts';
 import { SEGMENT_SIZE } from '../../format/wal/layout.ts';
 import { runsInContainer } from '../host.ts';
 import { describeFault } from './causes.ts';
@@ -20,12 +21,14 @@ import {
   nameOfPeer,
   votersIn,
 } from './model.ts';
+import { newClusterStep } from './restore-steps.ts';
 import { wouldSkipVersion } from './versions.ts';
 
 export type GatedAction =
   | 'start'
   | 'stop'
   | 'stop-old'
+  | 'join'
   | 'install'
   | 'replace'
   | 'rescue'
@@ -188,6 +191,7 @@ const GATE: Record<GatedAction | 'finish-join' | 'rescue-here', readonly NeedNam
   install: ['trustedPaths', 'saved', 'compared', 'version'],
   stop: ['observed', 'saved', 'spare'],
   'stop-old': [],
+  join: [],
   replace: [
     'observed',
     'saved',
@@ -243,12 +247,12 @@ export const NEED_ADVICE: Record<NeedName, string> = {
   installed: 'Finish the install with the command that etcdkit doctor prints.',
   oneHistory: `${ASK_OTHERS} ${CHOOSE}`,
   onlyCopy: 'Find out which copy is the current one, and keep the other one stopped.',
-  ownData: 'Start it by hand only if a new cluster is intended, as in "etcdkit runbook all-members-gone".',
+  ownData: 'Keep it stopped.',
   compared: `${ASK_OTHERS} Compare their certificates and their CA with those here.`,
   spare: `${ASK_OTHERS} Repair those members first.`,
   version:
     'Install the version of the other members here, and upgrade one member at a time once all are healthy.',
-  othersServe: `${ASK_OTHERS} If a quorum serves and two members are damaged, first remove one, as in "etcdkit runbook corrupt-member". If most members are lost for good, build a new cluster as in "etcdkit runbook quorum-lost".`,
+  othersServe: `${ASK_OTHERS} If a quorum serves and two members are damaged, first remove one, as in "etcdkit runbook corrupt-member".`,
   othersAgree: `${ASK_OTHERS} ${CHOOSE}`,
   trustedPaths:
     'Check the paths in that file. If they are right, let only root change the file and the directories above it.',
@@ -259,8 +263,8 @@ export const NEED_ADVICE: Record<NeedName, string> = {
     'Set that in the definition of its container, in place of any flag of that name. Create the container again without starting it, and try again.',
   othersUnblamed: `${CHOOSE} Then name a member that has it in etcdkit member replace --copy-from NAME.`,
   nothingLost:
-    'If the others have the right data, name one of them in etcdkit member replace --copy-from NAME. If this member has it, build a new cluster from it, as in "etcdkit runbook quorum-lost".',
-  hasKeys: 'Restore a backup, as in "etcdkit runbook all-members-gone".',
+    'If the others have the right data, name one of them in etcdkit member replace --copy-from NAME.',
+  hasKeys: 'Look for its data elsewhere.',
   leader: ASK_OTHERS,
   hasNewUrl: 'Correct listen-peer-urls or initial-advertise-peer-urls, and restart etcd.',
   allAgree: `${ASK_OTHERS} A comparison needs all voters, and at least three, so finish any replacement first.`,
@@ -275,15 +279,26 @@ export function findOwnFault(need: NeedName, { facts }: ClusterModel): string | 
 export const describeGivingUp = (recordPath: string): string =>
   `If the restore was given up on purpose, remove ${recordPath} instead.`;
 
-/** Returns the advice for an unmet need, with what is known of the host. */
-export function adviceForNeed(need: NeedName, host: DoctorFacts['host'] | undefined): string {
-  const { recreate, settingsPlace, backupDir, stop } = host ?? {};
-  if (need === 'installed' && stop) return `${NEED_ADVICE.installed} ${describeGivingUp(stop.path)}`;
+/** The needs after which a new cluster can be the way forward, each with its condition. */
+const NEW_CLUSTER_CONDITIONS: Partial<Record<NeedName, string>> = {
+  ownData: 'Only if the old cluster is to be given up',
+  othersServe: 'If most members are lost for good',
+  nothingLost: 'If they do not',
+  hasKeys: 'If there is none',
+};
+
+/** Returns the advice for an unmet need, with what is known of the host. The first step has no command. */
+export function adviceForNeed(need: NeedName, facts: DoctorFacts | undefined): [Step, ...Step[]] {
+  const { recreate, settingsPlace, stop } = facts?.host ?? {};
+  if (need === 'installed' && stop) return [step(`${NEED_ADVICE.installed} ${describeGivingUp(stop.path)}`)];
   if (need === 'joins' && recreate !== undefined)
-    return `Set that for ${settingsPlace}, in place of any flag of that name. Run "${recreate}", and try again.`;
-  const backups =
-    need === 'hasKeys' && backupDir !== undefined ? ` This host has backups in ${backupDir}.` : '';
-  return NEED_ADVICE[need] + backups;
+    return [
+      step(
+        `Set that for ${settingsPlace}, in place of any flag of that name. Run "${recreate}", and try again.`,
+      ),
+    ];
+  const condition = NEW_CLUSTER_CONDITIONS[need];
+  return [step(NEED_ADVICE[need]), ...(condition === undefined ? [] : [newClusterStep(condition, facts)])];
 }
 
 export interface UnmetNeed {

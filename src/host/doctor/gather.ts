@@ -6,7 +6,7 @@ import { setMaxListeners } from 'node:events';
 import { dirname } from 'node:path';
 import { Pacer } from '../../base/work/pacer.ts';
 import { ToolError } from '../../errors.ts';
-import { parseId } from '../../format/ids.ts';
+import { formatId, parseId } from '../../format/ids.ts';
 import { isLoopbackUrl } from '../../format/urls.ts';
 import type { Context } from '../../context.ts';
 import { findUntrustedPath } from '../access.ts';
@@ -25,6 +25,7 @@ import {
 import { advertisedUrlsOf, listensForPeersAt, movedUrlsOf } from '../listeners.ts';
 import { isBridged, readMachine } from '../machine.ts';
 import { findMountPoint } from '../mounts.ts';
+import { readRestoreRecord, replacedRecordPath } from '../replaced.ts';
 import { initialMembersOf, isSwitchedOn, settingText } from '../settings/launch.ts';
 import type { DoctorFacts, LocalFault } from './facts.ts';
 import { dropSilentConnection } from './gather/connections.ts';
@@ -198,11 +199,18 @@ function hostFactsOf(seen: Observation): DoctorFacts['host'] {
     control: host.service?.control,
     stop: readStop(seen),
     replacedIds: seen.replacedIds.length > 0 ? seen.replacedIds : undefined,
+    awaited: readAwaited(seen),
     inactiveUnits: inactiveUnits.map(({ name, hasFailed }) => ({ name, hasFailed })),
     freeBytes: freeBytes.length > 0 ? Math.min(...freeBytes) : 0,
     obstacle: findObstacle(host),
     untrustedPath: findUntrustedPath(seen.editedHost ?? host),
   };
+}
+
+function readAwaited({ host, editedHost = host, data }: Observation): DoctorFacts['host']['awaited'] {
+  if (data.clusterId === undefined) return undefined;
+  const { awaited = [] } = readRestoreRecord(editedHost, formatId(data.clusterId)) ?? {};
+  return awaited.length > 0 ? { path: replacedRecordPath(editedHost), members: awaited } : undefined;
 }
 
 function settingsOf(seen: Observation): DoctorFacts['settings'] {

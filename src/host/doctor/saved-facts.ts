@@ -6,7 +6,7 @@ import { step } from '../../base/text/step.ts';
 import { sh } from '../../base/text/shell.ts';
 import { type DoctorFacts, FACTS } from './facts.ts';
 
-const VERSION = 3;
+const VERSION = 4;
 
 /** The fields in which the first version differs. The second has none of them, and neither has a marker. */
 interface FirstVersion {

@@ -1,8 +1,8 @@
 /** Turns the steps of a decision into sentences and commands. Every value of the facts is quoted, and no step deletes data. */
 import { dirname, join } from 'node:path';
 import { joinWithAnd } from '../../base/text/humanize.ts';
-import { argument, option, overSsh, sh, type ShellText } from '../../base/text/shell.ts';
-import { LOGIN_ADVICE, recoverCommand, withLogin } from '../../check/advice.ts';
+import { argument, option, sh, type ShellText } from '../../base/text/shell.ts';
+import { LOGIN_ADVICE, memberRestoreCommand, recoverCommand, withLogin } from '../../check/advice.ts';
 import { MEMBER_DIRECTORY } from '../../format/datadir.ts';
 import { memberDatabasePath } from '../../datadir/paths.ts';
 import { startCommands, stopCommands } from '../service.ts';
@@ -17,9 +17,18 @@ import {
   isCopyOfOtherCluster,
   isReplaced,
   nameOfMember,
+  nameOfPeer,
   statusesOf,
   votersIn,
 } from './model.ts';
+import {
+  backupStep,
+  canRestoreHere,
+  hostFlags,
+  joinSteps,
+  newClusterStep,
+  rescueStep,
+} from './restore-steps.ts';
 import {
   adviseOnDisk,
   adviseOnQuota,
@@ -28,7 +37,7 @@ import {
   isNearQuota,
   listFullLearners,
 } from './space.ts';
-import { isRancher, selectorOf } from '../host.ts';
+import { isRancher } from '../host.ts';
 import { step, type Step } from '../../base/text/step.ts';
 
 /** The kubelet reads its manifests every 20 s. */
@@ -38,6 +47,7 @@ const REFUSED: Record<GatedAction, string> = {
   start: 'It is not safe to start this member',
   stop: 'It is not safe to stop this member',
   'stop-old': 'The old cluster cannot be stopped now',
+  join: 'The other members cannot join now',
   install: 'The restore cannot be finished now',
   replace: 'This member cannot be replaced now',
   rescue: 'This member is not the one to recover from',
@@ -53,13 +63,12 @@ const NEED_LOGIN: ReadonlyArray<PlannedStep['do']> = ['replace', 'update-url', '
 const START_CAUTION =
   'No leader has confirmed the data of this member, so keep it stopped if its cluster was restored or rebuilt without it.';
 
-/** Returns the flags with which another command finds this host. A stop moves its manifest, but not its data. */
-function hostFlags({ host }: DoctorFacts): ShellText[] {
-  return [
-    ...(host.root === '/' ? [] : [option('root', host.root)]),
-    ...(host.isSelected ? [option('installation', selectorOf(host))] : []),
-  ];
-}
+const ASK_RESTORED_HOST =
+  'If member restore has run on another host, run etcdkit doctor there, which prints the command with which this host joins.';
+
+/** Returns whether this member may have stopped for `member restore` on another host. */
+const mayAwaitJoin = ({ facts }: ClusterModel): boolean =>
+  facts.host.stop?.purpose === 'stop' && !facts.isRunning && canRestoreHere(facts);
 
 /** Returns the flags with which `doctor` and `member replace` see the same cluster. */
 function clusterFlags(facts: DoctorFacts): ShellText[] {
@@ -95,9 +104,16 @@ function stopSteps({ facts }: ClusterModel): Step[] {
   return commands.length > 0 ? [step(text, ...commands)] : [];
 }
 
-function startSteps({ facts, latest, absent }: ClusterModel): Step[] {
+function startSteps(model: ClusterModel): Step[] {
+  const { facts, latest, absent, peers } = model;
   const { control, stop } = facts.host;
   const undo = sh`etcdkit ${[sh`member start`, hostFlags(facts)]}`;
+  // The restored host may only be down, and two starts would bring the old cluster back.
+  if (mayAwaitJoin(model) && peers.length === 0 && absent.length > 0)
+    return [
+      step(`No other member answers. ${ASK_RESTORED_HOST}`),
+      step(`Only if no host has been restored, undo the stop with "${undo}" on each host.`),
+    ];
   const start = control
     ? step('Start etcd', ...(stop ? [undo] : startCommands(control, facts.host)))
     : step('Start etcd as it was started before.');
@@ -127,16 +143,18 @@ function installSteps(model: ClusterModel): Step[] {
 
 /** The members of Compose share this host, and have the names of their services in their URLs. */
 function stopOldSteps({ facts, outsiders }: ClusterModel): Step[] {
-  const commands = outsiders
-    .filter((peer) => isReplaced(facts, peer))
-    .map(({ url }) => URL.parse(url)?.hostname ?? url)
-    .map((host) =>
-      facts.host.recreate !== undefined && !/[.:]/.test(host)
-        ? sh`etcdkit member stop ${option('installation', host)}`
-        : overSsh(host, sh`etcdkit member stop`),
-    );
+  const old = outsiders.filter((peer) => isReplaced(facts, peer));
+  const hosts = old.map(({ url }) => URL.parse(url)?.hostname ?? url);
+  const text = 'Stop the old cluster for good. Its data keeps any writes that it has taken since';
+  const areHere = facts.host.recreate !== undefined && hosts.every((host) => !/[.:]/.test(host));
+  // A command on a line of its own could be pasted here, where it would stop the new member.
+  if (!areHere)
+    return [step(`${text}. Run etcdkit member stop on the hosts of ${joinWithAnd(old.map(nameOfPeer))}.`)];
   return [
-    step('Stop the old cluster for good. Its data keeps any writes that it has taken since', ...commands),
+    step(
+      text,
+      hosts.map((host) => sh`etcdkit member stop ${option('installation', host)}`),
+    ),
   ];
 }
 
@@ -174,6 +192,7 @@ function rebuildSteps(model: ClusterModel): Step[] {
     `If etcd is meant to run at ${joinWithAnd(absent.map(nameOfMember))}, start it there with initial-cluster-state existing, and with all members in initial-cluster. That brings the quorum back, so skip the rest.`,
   );
   const text = 'If no etcd has ever run there, restore this member alone, with all its writes';
+  if (canRestoreHere(facts)) return [choice, step(text, memberRestoreCommand(undefined, flags))];
   if (!host.control || isRancher(host))
     return [choice, ...stopSteps(model), step(`${text}. The output has the next steps`, restore)];
   const install = sh`etcdkit member install ${[argument(join(folder, `${entry?.name}.etcd`)), flags]}`;
@@ -193,7 +212,8 @@ function updateUrlSteps({ facts, entry, serving }: ClusterModel): Step[] {
 }
 
 /** Only a quorum can register a URL, and members that have all moved have none. */
-function wayBackSteps({ facts: { deadUrl, host } }: ClusterModel): Step[] {
+function wayBackSteps({ facts }: ClusterModel): Step[] {
+  const { deadUrl, host } = facts;
   return [
     step(
       `Its new URL cannot be registered without a leader. Put ${deadUrl} back as listen-peer-urls and initial-advertise-peer-urls in ${host.settingsPlace}, and restart etcd. Run etcdkit doctor on the other hosts, and put their old URLs back too.`,
@@ -202,7 +222,9 @@ function wayBackSteps({ facts: { deadUrl, host } }: ClusterModel): Step[] {
       'Once there is a leader, change one member at a time, and run etcdkit doctor on its host after each.',
     ),
     step(
-      'If the old addresses are gone for good, build a new cluster instead, with the new URLs as --initial-cluster, as in "etcdkit runbook quorum-lost".',
+      canRestoreHere(facts)
+        ? `If the old addresses are gone for good, build a new cluster instead, with "${memberRestoreCommand(undefined, hostFlags(facts))}".`
+        : 'If the old addresses are gone for good, build a new cluster instead, with the new URLs as --initial-cluster, as in "etcdkit runbook quorum-lost".',
     ),
   ];
 }
@@ -239,6 +261,7 @@ const ACTIONS: Record<GatedAction | 'check-again', (model: ClusterModel) => Step
   start: startSteps,
   stop: stopSteps,
   'stop-old': stopOldSteps,
+  join: joinSteps,
   install: installSteps,
   replace: replaceSteps,
   rescue: rescueSteps,
@@ -285,7 +308,8 @@ function renewSteps({ manifests, certDir }: Extract<LocalFix, { kind: 'renew' }>
   ];
 }
 
-function fixSteps(fix: LocalFix, { host, time }: DoctorFacts): Step[] {
+function fixSteps(fix: LocalFix, facts: DoctorFacts): Step[] {
+  const { host, time } = facts;
   switch (fix.kind) {
     case 'chown':
       return [chownStep(fix)];
@@ -311,6 +335,8 @@ function fixSteps(fix: LocalFix, { host, time }: DoctorFacts): Step[] {
         ),
       ];
     }
+    case 'restore':
+      return [backupStep('If the cluster has lost data, as a warning below suggests', facts, fix.path)];
     case 'migrate': {
       const walDir = host.walDir === undefined ? '' : option('wal-dir', host.walDir);
       const flags = [
@@ -328,9 +354,8 @@ function adviseOnUnstarted(model: ClusterModel): string {
   const removals = model.absent
     .filter((member) => hasNeverStarted(member, model))
     .map(({ id }) => `"${sh`${voterCommand(model)} member remove ${argument(id)}`}"`);
-  const way = model.facts.status?.reads
-    ? withLogin(`run ${joinWithAnd(removals)}`, hasUsers(model))
-    : 'follow "etcdkit runbook quorum-lost"';
+  if (!model.facts.status?.reads) return 'Start etcd at that URL.';
+  const way = withLogin(`run ${joinWithAnd(removals)}`, hasUsers(model));
   return `Start etcd at that URL. If the member is a mistake, ${way}.`;
 }
 
@@ -381,15 +406,37 @@ function withStoppedService(model: ClusterModel): ClusterModel {
   return { ...model, facts: { ...model.facts, host: stopped } };
 }
 
+/** Returns the way to a new cluster, if that can be the remedy for a cause. */
+function newClusterSteps(id: CauseId, { facts }: ClusterModel): Step[] {
+  if (id === 'no-quorum') return [newClusterStep('If their data is lost for good', facts)];
+  if (id === 'data-wiped') return [backupStep('If no host has the data', facts)];
+  if (id === 'never-started' && !facts.status?.reads)
+    return [rescueStep('If the member is a mistake', facts)];
+  return [];
+}
+
+function refusalSteps(
+  { action, need, reason }: Extract<PlannedStep, { do: 'refuse' }>,
+  model: ClusterModel,
+): Step[] {
+  const refusal = `${REFUSED[action]}: ${reason}.`;
+  const isLeftOut = mayAwaitJoin(model) && (model.data === 'foreign' || model.data === 'none');
+  if (isLeftOut && need === 'nothingLost')
+    return [
+      step(`${refusal} ${ASK_RESTORED_HOST}`),
+      step('Otherwise decide which data is right, as in "etcdkit runbook corrupt-member".'),
+    ];
+  const [{ text }, ...others] = adviceForNeed(need, model.facts);
+  return [step(`${refusal} ${text}`), ...others];
+}
+
 function describeStep(planned: PlannedStep, model: ClusterModel): Step[] {
   if (planned.do === 'fix') return fixSteps(planned.fix, model.facts);
-  if (planned.do === 'advise') return [step(adviceFor(planned.id, model))];
+  if (planned.do === 'advise')
+    return [step(adviceFor(planned.id, model)), ...newClusterSteps(planned.id, model)];
   if (planned.do === 'refuse' && planned.action === 'update-url' && planned.need === 'leader')
     return wayBackSteps(model);
-  if (planned.do === 'refuse')
-    return [
-      step(`${REFUSED[planned.action]}: ${planned.reason}. ${adviceForNeed(planned.need, model.facts.host)}`),
-    ];
+  if (planned.do === 'refuse') return refusalSteps(planned, model);
   const needsLogin = NEED_LOGIN.includes(planned.do) && hasUsers(model);
   const login = needsLogin ? [step(`The cluster has users, so ${LOGIN_ADVICE}.`)] : [];
   return [...login, ...ACTIONS[planned.do](model)];

@@ -3,9 +3,7 @@ import { execFileSync } from 'node:child_process';
 import { test } from 'node:test';
 import {
   argument,
-  copyOverSsh,
   option,
-  overSsh,
   sh,
   shellQuote,
   type ShellText,
@@ -47,15 +45,4 @@ test('a value does not become an option', () => {
   assert.equal(sh`rm ${['-rf', 'a b'].map(argument)}`, "rm ./-rf 'a b'");
   assert.equal(option('name', '--force'), '--name=--force');
   assert.equal(withOperands(['--all'], option('force')), '--force -- --all');
-  assert.equal(overSsh('-oProxyCommand=x', sh`ls`), 'ssh -t HOST.invalid ls');
-});
-
-test('the shell behind ssh receives a value as one word', () => {
-  const value = "a'; echo $(echo b)\nc";
-  const command = overSsh('[::1]', sh`printf %s ${argument(value)}`);
-  assert.equal(execFileSync('sh', ['-c', `ssh() { shift 2; sh -c "$*"; }; ${command}`]).toString(), value);
-});
-
-test('does not pass scp a source that it would read as a host', () => {
-  assert.equal(copyOverSsh('a', 'b:c/a.etcd', 'd'), 'scp -rp ./b:c/a.etcd a:d');
 });

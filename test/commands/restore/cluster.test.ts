@@ -196,8 +196,7 @@ test('the start command has a quota above the size of a large database, and room
       dataDir: 'd',
     }));
     const restored = { members, oldMembers: [], token: 't', isAllMembers: true, databaseBytes };
-    return planNextSteps({ ...restored, clusterId: 1n, isTokenRandom: true, targetVersion: '3.6' }).at(-1)!
-      .commands[0]!;
+    return planNextSteps({ ...restored, isTokenRandom: true, targetVersion: '3.6' }).at(-1)!.commands[0]!;
   };
   assert.doesNotMatch(commandFor(1e9, 1), /quota|learners/);
   assert.match(commandFor(2.1e9), / --quota-backend-bytes 4294967296$/);

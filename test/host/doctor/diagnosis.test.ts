@@ -15,6 +15,7 @@ import { findRefusal, findSource, planReplacement } from '../../../src/commands/
 import { projectRoot } from '../../support/project.ts';
 import { diagnosisText } from '../../support/doctor-facts.ts';
 
+const FIRST_LINES = 15;
 const FOLDER = join(projectRoot(), 'test/host/doctor/states');
 const STATES = readdirSync(FOLDER)
   .filter((file) => file.endsWith('.json'))
@@ -36,6 +37,8 @@ for (const { name, facts } of STATES)
     if (process.env['ETCDKIT_GOLDEN'] === 'write') writeFileSync(path, text);
     assert.equal(text, readFileSync(path, 'utf8'));
     assert.doesNotMatch(text, /^ {5}(?:#|\S.*\b(?:for|while|until) )/m);
+    const restoreAt = text.split('\n').findIndex((line) => /^ {5}etcdkit member restore/.test(line));
+    assert.ok(restoreAt < FIRST_LINES, `its first command is in line ${restoreAt + 1}`);
   });
 
 /** Returns the decisions in all states, without their reasons. */
@@ -62,7 +65,7 @@ for (const name of Object.keys(NEEDS) as NeedName[])
 test('lets no text of the facts become a command, or a part of one', () => {
   const hostile = '     $(boom)\n     boom; `boom`';
   const textFields =
-    /^(?:name|url|problem|unit|manifest|parkedPath|source|settingsPlace|dataDir|walDir|backupDir|recreate|dataOnlyHint|root|clientUrl|path|from|to|certDir|version|obstacle|untrustedPath|unobserved|lastError|duplicateUrl|deadUrl|\d+)$/;
+    /^(?:name|receipt|url|problem|unit|manifest|parkedPath|source|settingsPlace|dataDir|walDir|backupDir|recreate|dataOnlyHint|root|clientUrl|path|from|to|certDir|version|obstacle|untrustedPath|unobserved|lastError|duplicateUrl|deadUrl|\d+)$/;
   const isId = (text: string): boolean => /^[\da-f]{12,16}$/.test(text);
   for (const { name, json } of STATES) {
     const changed: unknown = JSON.parse(json, (key, value: unknown) =>
@@ -72,7 +75,7 @@ test('lets no text of the facts become a command, or a part of one', () => {
     for (const line of lines.filter((one) => /^ {5}\S/.test(one))) {
       assert.match(
         line,
-        /^ {5}(?:etcdkit|systemctl|docker|podman|kubeadm|mv|mkdir|cp|flock|sleep|chown|chgrp|chmod|ssh) /,
+        /^ {5}(?:etcdkit|systemctl|docker|podman|kubeadm|mv|mkdir|cp|flock|sleep|chown|chgrp|chmod) /,
         name,
       );
       assert.doesNotMatch(line.replaceAll(/'[^']*'/g, ''), /boom/, name);
@@ -101,6 +104,60 @@ test('names the login first, if the data or an answer shows users', () => {
   byData.store.hasUsers = true;
   byAnswer.peers[0]!.status!.needsLogin = true;
   for (const facts of [byData, byAnswer]) assert.match(diagnose(facts).steps[0]!.text, /export ETCDCTL_USER/);
+});
+
+const commandsIn = (facts: DoctorFacts): string[] =>
+  diagnose(facts).steps.flatMap(({ commands }) => commands);
+
+test('begins a restore with the real backups, unless member restore cannot work on the host', () => {
+  const [gone, wiped] = [factsOf('wiped-beside-silent-peers'), factsOf('kubeadm-healthy')];
+  gone.host.backupDir = '/backups';
+  wiped.local.push({
+    id: 'backup-ahead',
+    level: 'warning',
+    proof: ['x'],
+    fix: { kind: 'restore', path: '/b.db' },
+  });
+  assert.deepEqual([gone, wiped].map(commandsIn), [
+    ['etcdkit member restore /backups'],
+    ['etcdkit member restore /b.db'],
+  ]);
+  gone.host.kind = wiped.host.kind = 'k3s';
+  assert.deepEqual([gone, wiped].map(commandsIn), [[], []]);
+});
+
+test('prints no start for a stopped member while no other one answers', () => {
+  const facts = factsOf('systemd-member-stopped');
+  assert.deepEqual(commandsIn(facts), ['etcdkit member start']);
+  facts.peers = facts.peers.map(({ url }) => ({ url, reach: 'silent', members: [] }));
+  assert.deepEqual(commandsIn(facts), []);
+  assert.match(textOf(facts), /run etcdkit doctor there, .* Only if no host has been restored/);
+});
+
+test('misses a member until it has joined with a vote, but not after it has left again', () => {
+  const facts = factsOf('kubeadm-healthy');
+  const awaited = facts.store.members
+    .filter(({ name }) => name !== facts.settings.name)
+    .map(({ name, peerUrls }) => ({
+      name,
+      peerUrls,
+      isLearner: false,
+      receipt: `${name}.r`,
+      needsPeer: false,
+    }));
+  facts.host.awaited = { path: '/record', members: awaited };
+  assert.equal(diagnose(facts).verdict, 'HEALTHY');
+  const lists = [facts.store, ...facts.peers];
+  const join = ['etcdkit member replace --copy-from h1 --stopped h3.r'];
+  for (const { members } of lists) members.find(({ name }) => name === 'h3')!.isLearner = true;
+  assert.deepEqual(commandsIn(facts), join);
+  for (const list of lists) list.members = list.members.filter(({ name }) => name !== 'h3');
+  facts.peers = facts.peers.filter(({ url }) =>
+    facts.store.members.some(({ peerUrls }) => peerUrls.includes(url)),
+  );
+  assert.deepEqual([diagnose(facts).cause?.id, commandsIn(facts)], ['members-missing', join]);
+  facts.store.removedIds = ['abc'];
+  assert.equal(diagnose(facts).verdict, 'HEALTHY');
 });
 
 test('registers a URL that adds TLS, and none that gives it up', () => {

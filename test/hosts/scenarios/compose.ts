@@ -7,11 +7,12 @@ import { badFlag, healthy, nospace, stoppedService, wrongOwner } from './cluster
 import {
   earlierRestore,
   installKilled,
-  lostQuorum,
+  lostContainers,
   restoreAlone,
   restoreTwice,
   stopAndStart,
 } from './install.ts';
+import { survivorBehind } from './old-data.ts';
 import { damage, expectSuccess } from './replace.ts';
 
 const CLIENT_FLAGS = '--listen-client-urls http://0.0.0.0:2379 --advertise-client-urls http://127.0.0.1:2379';
@@ -94,7 +95,8 @@ export const COMPOSE_SCENARIOS: readonly Scenario[] = [
   stopAndStart,
   restoreTwice,
   restoreAlone,
-  lostQuorum,
+  lostContainers,
+  survivorBehind,
   installKilled,
   earlierRestore,
   nospace,

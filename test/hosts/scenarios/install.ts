@@ -10,13 +10,19 @@ import {
   install,
   installOf,
   listMembers,
+  rejoin,
   restore,
   restoreAsPrinted,
+  restoreCluster,
   restoreOf,
   saveBackup,
   STOP,
   stop,
+  stopForReceipts,
 } from './restore-steps.ts';
+
+/** The lines of `doctor` that must have the first command. */
+const FIRST_LINES = 15;
 
 async function revisionOf(host: Host): Promise<number> {
   const { header } = JSON.parse(await host.run('ctl get /probe -w json')) as { header: { revision: number } };
@@ -58,14 +64,14 @@ export const restoreTwice: Scenario = {
       await h1.run('ctl put /rig/later x');
       if (isKubernetes) await h1.waitUntil('kube create configmap rig-later');
       const before = await revisionOf(h1);
-      await restoreAsPrinted(operator, h1, restoreOf('backup.db'));
+      await restoreCluster(cluster, operator, 'backup.db');
       if (isKubernetes) await cluster.h3.run('kubectl get nodes');
       await cluster.assertIntact();
       assert.ok((await revisionOf(h1)) > before);
       if (isKubernetes) await h1.run(`deploy after-${round}`);
     }
     await cluster.writeKeys(h1);
-    await expectNothingRestored(operator, h1, 'out');
+    if (cluster.installation === 'compose') await expectNothingRestored(operator, h1, 'out');
   },
 };
 
@@ -73,21 +79,21 @@ export const restoreAlone: Scenario = {
   name: 'restore-alone',
   title: 'restores a cluster of one member, and then three members again',
   async run(cluster, operator) {
-    const { h1, h2, h3 } = cluster;
+    const { h1 } = cluster;
     await saveBackup(cluster);
     const [own] = await listMembers(cluster);
-    const alone = restoreOf(`backup.db --initial-cluster ${own}`);
-    const commands = await restoreAsPrinted(operator, h1, alone, [h2, h3]);
-    assert.deepEqual(
-      commands.map((command) => /member (\w+)/.exec(command)![1]),
-      ['stop', 'stop', 'install'],
+    await restoreAsPrinted(
+      operator,
+      h1,
+      restoreOf(`backup.db --initial-cluster ${own}`),
+      ' --gone h2 --gone h3',
     );
     await h1.run('is_serving');
     await restoreAsPrinted(operator, h1, restoreOf('backup.db'));
   },
 };
 
-export const lostQuorum: Scenario = {
+export const lostContainers: Scenario = {
   name: 'lost-quorum',
   title: 'returns to three members with every write of the only survivor',
   async run(cluster, operator) {
@@ -100,15 +106,38 @@ export const lostQuorum: Scenario = {
   },
 };
 
+export const lostQuorum: Scenario = {
+  name: 'lost-quorum',
+  title: 'returns to three members with every write of the only survivor, as doctor leads',
+  async run(cluster, operator) {
+    const { h1, h2, h3 } = cluster;
+    await cluster.writeKeys(h1);
+    for (const host of [h2, h3]) await host.run(`${STOP}; wipe_member`);
+    await operator.expectCause(h1, 'no-quorum');
+    const { stdout } = await operator.enter(h1, `etcdkit doctor | head -n ${FIRST_LINES}`);
+    const [first] = /(?<=^ {5})\S.*/m.exec(stdout)!;
+    const { status, stderr } = await operator.enter(h1, first);
+    assert.equal(status, EXIT_REFUSED);
+    const [r2 = '', r3 = ''] = await stopForReceipts(operator, h2, h3);
+    const [second] = /etcdkit member restore .*/.exec(stderr)!;
+    await confirm(operator, h1, second.replace('RECEIPT-OF-h2', r2).replace('RECEIPT-OF-h3', r3));
+    for (const [at, host] of [h2, h3].entries()) {
+      assert.doesNotMatch((await operator.consult(host)).script, /start/);
+      const joins = commandsOf(await operator.expectCause(h1, 'members-missing'));
+      assert.equal(joins.length, 2 - at);
+      await confirm(operator, host, joins[0]!);
+    }
+  },
+};
+
 export const neverStarted: Scenario = {
   name: 'never-started',
   title: 'returns the quorum to a single member after the addition of one that never starts',
   async run(cluster, operator) {
     const { h1, h2, h3 } = cluster;
     const wrongUrl = 'https://192.0.2.1:2380';
-    const members = await listMembers(cluster);
-    await saveBackup(cluster);
-    await restoreAsPrinted(operator, h1, restoreOf(`backup.db --initial-cluster ${members[0]}`), [h2, h3]);
+    await stop(operator, h2, h3);
+    await expectSuccess(operator, h1, 'etcdkit member restore --gone h2 --gone h3 --yes');
     await cluster.writeKeys(h1);
     await h1.run(`ctl member add second --peer-urls ${wrongUrl}`);
     await h1.waitUntil(`eval '! is_serving'`);
@@ -117,8 +146,7 @@ export const neverStarted: Scenario = {
     assertManualStep(report);
     for (const command of commandsOf(report)) await confirm(operator, h1, command);
     await operator.expectHealthy(h1);
-    await saveBackup(cluster);
-    await restoreAsPrinted(operator, h1, restoreOf(`backup.db --initial-cluster ${members.join()}`));
+    await rejoin(operator, h1, h2, h3);
   },
 };
 

@@ -6,8 +6,8 @@ import type { Scenario } from '../scenario.ts';
 import { badFlag, fullDisk, healthy, liveKeys, nospace, powerCut, stoppedService } from './cluster-faults.ts';
 import { fleet, gateway } from './fleet.ts';
 import { defragCronJob, deletedNamespace, nightlyBackup, upgrade } from './guides.ts';
-import { lostQuorum, restoreAlone, restoreTwice, stopAndStart } from './install.ts';
-import { emptyCluster, survivorBehind } from './old-data.ts';
+import { lostQuorum, restoreTwice, stopAndStart } from './install.ts';
+import { emptyCluster } from './old-data.ts';
 import { rescueBehind, restoreBackup, restoreKilled, restoreOnWipedHost } from './member-restore.ts';
 import { lostHost } from './lost-host.ts';
 import {
@@ -186,9 +186,7 @@ export const KUBEADM_SCENARIOS: readonly Scenario[] = [
   restoreOnWipedHost,
   restoreKilled('backup.db'),
   ...withReboot(restoreTwice),
-  ...withReboot(restoreAlone),
   ...withReboot(lostQuorum),
-  ...withReboot(survivorBehind),
   ...withReboot(emptyCluster),
   statefulSet,
   lostHost,

@@ -1,29 +1,22 @@
 /** Scenarios of `member restore`: one host restores, and the others join it as it prints. None uses ssh. */
 import assert from 'node:assert/strict';
 import { encodeReceipt, parseReceipt } from '../../../src/commands/member/receipt.ts';
-import type { Cluster } from '../cluster.ts';
+import { commandsIn } from '../../support/pages.ts';
 import type { Host } from '../host.ts';
 import type { Operator } from '../operator.ts';
 import type { Scenario } from '../scenario.ts';
 import { expectSuccess } from './replace.ts';
-import { saveBackup, STOP } from './restore-steps.ts';
+import {
+  rejoin,
+  restoreAndJoin,
+  restoreFirst,
+  restoreWords,
+  saveBackup,
+  stopForReceipts,
+} from './restore-steps.ts';
 
 const REFUSED = 4;
 const HOURS_2_MS = 7_200_000;
-
-/** Stops each member, and returns the receipts. */
-async function stopForReceipts(operator: Operator, ...hosts: Host[]): Promise<string[]> {
-  const receipts: string[] = [];
-  for (const host of hosts) {
-    const { status, stdout } = await operator.enter(host, STOP);
-    assert.equal(status, 0);
-    receipts.push(/^ *receipt +(\S+)$/m.exec(stdout)![1]!);
-  }
-  return receipts;
-}
-
-const restoreWords = (words: string, receipts: readonly string[]): string =>
-  ['restore', words, ...receipts.map((receipt) => `--stopped ${receipt}`)].filter(Boolean).join(' ');
 
 /** Runs a `member` command that must fail, and asserts that the member keeps its process and its data. */
 async function expectRefusal(
@@ -38,27 +31,6 @@ async function expectRefusal(
   const { status, stderr } = await operator.enter(host, `etcdkit member ${words} --yes`);
   assert.match(stderr.replaceAll(/\s+/g, ' '), reason);
   assert.deepEqual([status, await host.run(probe)], [exitCode, before]);
-}
-
-/** Returns each printed join with its host. */
-async function restoreFirst(cluster: Cluster, operator: Operator, first: Host, words: string) {
-  const { status, stdout } = await operator.enter(first, `etcdkit member ${words} --yes`);
-  assert.equal(status, 0);
-  assert.doesNotMatch(stdout, /\b(?:ssh|scp)\b/);
-  return Array.from(stdout.matchAll(/host of (\w+):\n +(etcdkit .*)/g), ([, name, command]) => ({
-    host: cluster.hosts.find((host) => host.name === name)!,
-    command: `${command} --yes`,
-  }));
-}
-
-async function restoreAndJoin(
-  cluster: Cluster,
-  operator: Operator,
-  first: Host,
-  words: string,
-): Promise<void> {
-  for (const { host, command } of await restoreFirst(cluster, operator, first, words))
-    await expectSuccess(operator, host, command);
 }
 
 export const restoreBackup: Scenario = {
@@ -120,7 +92,9 @@ export const rescueLeftOut: Scenario = {
     await h2.run('stop_etcd; wipe_member');
     const [r1 = '', r2 = '', r3 = ''] = await stopForReceipts(operator, h1, h2, h3);
     await expectRefusal(operator, h1, restoreWords('', [r2, r3]), /h3 has data of another history/);
-    await restoreAndJoin(cluster, operator, h3, restoreWords('--accept-loss', [r1, r2]));
+    await expectRefusal(operator, h3, restoreWords('', [r1, r2]), /receipt of h1 is of another cluster/);
+    await restoreAndJoin(cluster, operator, h3, restoreWords('', [r2]));
+    await rejoin(operator, h3, h1);
   },
 };
 
@@ -138,8 +112,15 @@ export const restoreOnWipedHost: Scenario = {
       'restore backup.db',
       /unknown which writes.* h2 and h3 must stop first/,
     );
-    const receipts = await stopForReceipts(operator, h2, h3);
-    const joins = await restoreFirst(cluster, operator, h1, restoreWords('backup.db', receipts));
+    const [r2 = '', r3 = ''] = await stopForReceipts(operator, h2, h3);
+    const [, restore, join] = commandsIn('restoreCluster').map((command) =>
+      command
+        .replace('BACKUP', 'backup.db')
+        .replace('R2', () => r2)
+        .replace('R3', () => r3),
+    );
+    const joins = await restoreFirst(cluster, operator, h1, restore!.replace('etcdkit member ', ''));
+    assert.ok(joins[0]!.command.startsWith(join!));
     await Promise.all([h2.reboot(), h3.reboot()]);
     for (const host of [h2, h3]) await host.run('is_down');
     for (const { host, command } of joins) await expectSuccess(operator, host, command);

@@ -9,11 +9,11 @@ import {
   confirm,
   install,
   installOf,
-  listMembers,
-  printSteps,
+  printChain,
+  rejoin,
   restore,
   restoreAsPrinted,
-  restoreOf,
+  restoreCluster,
   saveBackup,
   STOP,
   stop,
@@ -26,7 +26,7 @@ function assertRefused({ status, stdout, stderr }: Outcome, reason: RegExp): voi
 
 export const survivorBehind: Scenario = {
   name: 'survivor-behind',
-  title: 'refuses a rescue from a member that was behind before any install, and joins both directories',
+  title: 'refuses a rescue from a member that was behind before any install, and goes on from the one ahead',
   async run(cluster, operator) {
     const { h1, h2, h3 } = cluster;
     await cluster.runOnEach('rm -rf "$DATA_DIR"/member.old-* rescue*');
@@ -36,18 +36,11 @@ export const survivorBehind: Scenario = {
     for (const host of [h2, h3]) await host.run(STOP);
     await h2.run('wipe_member');
     const rescue = commandsIn('quorumLost')[1]!.replace('/var/lib/etcd', '"$DATA_DIR"');
-    const commands = await printSteps(operator, h1, rescue);
-    const checks = commands.slice(
-      0,
-      commands.findIndex((command) => command.includes('member install')),
-    );
-    for (const command of checks.slice(0, -1)) await confirm(operator, h1, command);
-    const refused = await operator.enter(h1, `${checks.at(-1)} --yes`);
+    const refused = await operator.enter(h1, await printChain(operator, h1, rescue));
     assertRefused(refused, /has \d+ writes? that the restore lacks/);
     await cluster.runOnEach('! ls -d "$DATA_DIR"/member.old-*');
 
-    const printed = refused.stderr.match(/(?:scp|etcdkit recover) .*/g)!;
-    const { status, stdout } = await operator.enter(h3, `set -e; ${printed.join('\n')}`);
+    const { status, stdout } = await operator.enter(h3, /etcdkit recover .*/.exec(refused.stderr)![0]);
     assert.equal(status, 0);
     await restoreAsPrinted(operator, h3, /etcdkit restore .*/.exec(stdout)![0]);
   },
@@ -55,38 +48,33 @@ export const survivorBehind: Scenario = {
 
 export const oldMajority: Scenario = {
   name: 'old-majority',
-  title: 'wants --gone for members that are merely down, and prints their stop when they return',
+  title: 'wants --gone for members that are merely down, and names them when they return',
   async run(cluster, operator) {
     const { h1, h2, h3 } = cluster;
-    const members = await listMembers(cluster);
     for (const host of [h2, h3]) await host.run('stop_etcd');
-    await stop(operator, h1);
-    const alone = restoreOf(`"$DATA_DIR" --keep-tail --initial-cluster ${members[0]}`);
-    const commands = await printSteps(operator, h1, alone);
-    assert.equal(commands.filter((command) => /^ssh .* member stop/.test(command)).length, 2);
-    assertRefused(await operator.enter(h1, `${commands.at(-1)} --yes`), /leaves out h[23] and h[23]/);
+    assertRefused(await operator.enter(h1, 'etcdkit member restore --yes'), /h2 and h3 must stop first/);
 
     // The operator skips the stops, and gives a false assurance.
-    await expectSuccess(operator, h1, `${commands.at(-1)} --yes --gone h2 --gone h3`);
+    await expectSuccess(operator, h1, 'etcdkit member restore --yes --gone h2 --gone h3');
     await cluster.writeKeys(h1);
     await Promise.all([h2.reboot(), h3.reboot()]);
     await h2.waitUntil('is_serving');
     const report = await operator.expectCause(h1, 'old-cluster');
-    for (const command of commandsOf(report).filter((one) => one.startsWith('ssh')))
-      await confirm(operator, h1, command);
+    assert.match(report.steps[0]!.text, /member stop on the hosts of h2 and h3/);
+    assert.deepEqual(commandsOf(report), []);
+    await stop(operator, h2, h3);
     await Promise.all([h2.reboot(), h3.reboot()]);
     for (const host of [h2, h3]) await host.run('is_down');
     await operator.expectHealthy(h1);
-    await saveBackup(cluster);
-    await restoreAsPrinted(operator, h1, restoreOf(`backup.db --initial-cluster ${members.join()}`));
+    await rejoin(operator, h1, h2, h3);
   },
 };
 
 export const noWal: Scenario = {
   name: 'no-wal',
-  title: 'installs over an empty database, and over a full one, that have no WAL',
+  title: 'restores beside an empty database, and a full one, that have no WAL',
   async run(cluster, operator) {
-    const { h1, h2, h3 } = cluster;
+    const { h2, h3 } = cluster;
     await saveBackup(cluster);
     await cluster.runOnEach('stop_etcd');
     await h2.run(
@@ -96,7 +84,7 @@ export const noWal: Scenario = {
     await h3.run('rm -r "$DATA_DIR/member/wal"');
     for (const host of [h2, h3])
       await host.run('test -e "$DATA_DIR/member/snap/db" -a ! -e "$DATA_DIR/member/wal"');
-    await restoreAsPrinted(operator, h1, restoreOf('backup.db'));
+    await restoreCluster(cluster, operator, 'backup.db');
   },
 };
 

@@ -6,7 +6,6 @@ import type { Host } from '../host.ts';
 import type { Operator } from '../operator.ts';
 import { expectSuccess } from './replace.ts';
 
-const COMMANDS_MAX = 10;
 export const STOP = 'etcdkit member stop --yes';
 export const installOf = (host: Host, folder: string): string => `install ${folder}/${host.name}.etcd`;
 
@@ -43,28 +42,78 @@ export function confirm(operator: Operator, host: Host, command: string): Promis
   );
 }
 
-/** Runs a restore, and returns the commands that it prints. */
-export async function printSteps(operator: Operator, host: Host, restoreCommand: string): Promise<string[]> {
+/** Runs a restore for Compose, and returns the chain that it prints, with these flags for each install. */
+export async function printChain(
+  operator: Operator,
+  host: Host,
+  restoreCommand: string,
+  flags = '',
+): Promise<string> {
   const { status, stdout } = await operator.enter(host, `rm -rf out; ${restoreCommand}`);
   assert.equal(status, 0);
-  const commands = stdout.match(/(?<=^ {7})\S.*/gm) ?? [];
-  // The restore is a command too.
-  assert.ok(commands.length > 0 && commands.length + 1 <= COMMANDS_MAX);
-  return commands;
+  const [chain, ...others] = stdout.match(/(?<=^ {7})\S.*/gm) ?? [];
+  assert.deepEqual(others, []);
+  return chain!
+    .split(' && ')
+    .map((command) => `${command} --yes${command.includes('member install') ? flags : ''}`)
+    .join(' && ');
 }
 
-/** Runs a restore, and then each printed command on a terminal. Each install names the `gone` hosts. */
 export async function restoreAsPrinted(
   operator: Operator,
   host: Host,
   restoreCommand: string,
-  gone: readonly Host[] = [],
-): Promise<string[]> {
-  const commands = await printSteps(operator, host, restoreCommand);
-  const flags = gone.map(({ name }) => ` --gone ${name}`).join('');
-  for (const command of commands)
-    await confirm(operator, host, command.includes('member install') ? command + flags : command);
-  return commands;
+  flags = '',
+): Promise<void> {
+  await expectSuccess(operator, host, await printChain(operator, host, restoreCommand, flags));
+}
+
+/** Stops each member, and returns the receipts. */
+export async function stopForReceipts(operator: Operator, ...hosts: Host[]): Promise<string[]> {
+  const receipts: string[] = [];
+  for (const host of hosts) {
+    const { status, stdout } = await operator.enter(host, STOP);
+    assert.equal(status, 0);
+    receipts.push(/^ *receipt +(\S+)$/m.exec(stdout)![1]!);
+  }
+  return receipts;
+}
+
+export const restoreWords = (words: string, receipts: readonly string[]): string =>
+  ['restore', words, ...receipts.map((receipt) => `--stopped ${receipt}`)].filter(Boolean).join(' ');
+
+/** Returns each printed join with its host. */
+export async function restoreFirst(cluster: Cluster, operator: Operator, first: Host, words: string) {
+  const { status, stdout } = await operator.enter(first, `etcdkit member ${words} --yes`);
+  assert.equal(status, 0);
+  assert.doesNotMatch(stdout, /\b(?:ssh|scp)\b/);
+  return Array.from(stdout.matchAll(/host of (\w+):\n +(etcdkit .*)/g), ([, name, command]) => ({
+    host: cluster.hosts.find((host) => host.name === name)!,
+    command: `${command} --yes`,
+  }));
+}
+
+export async function restoreAndJoin(
+  cluster: Cluster,
+  operator: Operator,
+  first: Host,
+  words: string,
+): Promise<void> {
+  for (const { host, command } of await restoreFirst(cluster, operator, first, words))
+    await expectSuccess(operator, host, command);
+}
+
+/** Restores all members from h1, by the route of the installation. `input` is a backup, or empty for a rescue. */
+export async function restoreCluster(cluster: Cluster, operator: Operator, input: string): Promise<void> {
+  const { h1, h2, h3 } = cluster;
+  if (cluster.installation === 'compose') return await restoreAsPrinted(operator, h1, restoreOf(input));
+  await restoreAndJoin(cluster, operator, h1, restoreWords(input, await stopForReceipts(operator, h2, h3)));
+}
+
+/** Lets hosts join that the restore has left out. */
+export async function rejoin(operator: Operator, first: Host, ...hosts: Host[]): Promise<void> {
+  for (const host of hosts)
+    await expectSuccess(operator, host, `etcdkit member replace --copy-from ${first.name} --yes`);
 }
 
 /** Returns `NAME=URL` for each member, in the order of the names. */

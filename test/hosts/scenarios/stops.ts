@@ -1,9 +1,8 @@
 /** Scenarios in which the host works against a stop. */
 import assert from 'node:assert/strict';
-import { commandsIn } from '../../support/pages.ts';
 import type { Scenario } from '../scenario.ts';
 import { expectSuccess } from './replace.ts';
-import { restoreAsPrinted, STOP } from './restore-steps.ts';
+import { restoreCluster, STOP } from './restore-steps.ts';
 
 export const stuckKubelet: Scenario = {
   name: 'stuck-kubelet',
@@ -21,7 +20,7 @@ export const stuckKubelet: Scenario = {
     await h1.run('is_down; test -z "$(pidof kube-apiserver kube-controller-manager kube-scheduler)"');
     assert.equal(await h1.run('list_bystanders'), bystanders);
     await h1.run('remove_bystander');
-    await restoreAsPrinted(operator, h1, commandsIn('quorumLost')[1]!);
+    await restoreCluster(cluster, operator, '');
   },
 };
 

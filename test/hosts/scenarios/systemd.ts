@@ -31,12 +31,11 @@ import {
   installRefused,
   lostQuorum,
   neverStarted,
-  restoreAlone,
   restoreTwice,
   stopAndStart,
   wayBack,
 } from './install.ts';
-import { noWal, oldMajority, survivorBehind } from './old-data.ts';
+import { noWal, oldMajority } from './old-data.ts';
 import {
   deletedHome,
   EXIT_REFUSED,
@@ -175,9 +174,7 @@ export const SYSTEMD_SCENARIOS: readonly Scenario[] = [
   restoreKilled('backup.db'),
   restoreKilled(''),
   restoreTwice,
-  restoreAlone,
   lostQuorum,
-  survivorBehind,
   oldMajority,
   noWal,
   neverStarted,

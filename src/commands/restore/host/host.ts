@@ -7,6 +7,7 @@ import { listServices, matchesInstallation, openRoot } from '../../../host/find.
 import {
   dataDirOf,
   describeUnmanaged,
+  hasEditableService,
   type Host,
   hostWalDirOf,
   ownerOf,
@@ -161,7 +162,7 @@ function listPeerUrls(host: Host): string[] | undefined {
 }
 
 async function describeService(host: Host, { isSelected }: { isSelected: boolean }): Promise<HostService> {
-  const { kind, root, settings } = host;
+  const { root, settings } = host;
   const dataDir = dataDirOf(host);
   const selector = selectorOf({ ...host, dataDir });
   return {
@@ -171,7 +172,7 @@ async function describeService(host: Host, { isSelected }: { isSelected: boolean
       ...(isSelected ? [option('installation', selector)] : []),
     ],
     isManaged: describeUnmanaged(host) === undefined,
-    isControlPlane: kind === 'kubeadm',
+    canRestoreMember: hasEditableService(host),
     name: settingText(settings, 'name'),
     peerUrls: listPeerUrls(host),
     quotaBytes: Number(settings.values.get('quota-backend-bytes')?.text) || undefined,

@@ -1,16 +1,16 @@
 /** The steps that an operator takes after a restore. They name a service of this host only if it runs one of the members. */
 import { isIP } from 'node:net';
-import { basename, join, resolve } from 'node:path';
+import { basename, resolve } from 'node:path';
+import { isDirectory, isFile } from '../../../base/fs/directory.ts';
+import { isSameFile } from '../../../base/fs/open-file-holders.ts';
 import { humanizeBytes, joinWithAnd } from '../../../base/text/humanize.ts';
-import { argument, copyOverSsh, option, overSsh, sh, type ShellText } from '../../../base/text/shell.ts';
+import { argument, option, sh, type ShellText } from '../../../base/text/shell.ts';
+import { memberRestoreCommand } from '../../../check/advice.ts';
 import { mayHaveName } from '../../../datadir/membership.ts';
-import { formatId } from '../../../format/ids.ts';
 import type { Member } from '../../../format/proto/member-json.ts';
 import { isLoopbackUrl } from '../../../format/urls.ts';
 import { DEFAULT_QUOTA } from '../../../datadir/start.ts';
 import { compareVersions, TRAITS, type Version } from '../../../store/versions.ts';
-import { SOURCE_RECORD_NAME } from '../../../datadir/source-record.ts';
-import { MEMBER_DIRECTORY } from '../../../format/datadir.ts';
 import { step, type Step } from '../../../base/text/step.ts';
 import type { HostService } from '../request.ts';
 
@@ -39,7 +39,9 @@ interface Restored extends Data {
   leftOut?: readonly Member[];
   /** Whether each old host must show that it has no later write. */
   isRescue?: boolean;
-  clusterId: bigint;
+  /** The input, and the outcome of its SHA-256 check. */
+  path?: string;
+  digest?: string;
   token: string;
   isTokenRandom: boolean;
   /** Whether this run created the directories of all members in one place. */
@@ -142,76 +144,71 @@ export function planNextSteps(restored: Restored): Step[] {
   ];
 }
 
-/** A member, and the service of this host that runs it. Without one, its commands go through ssh. */
+/** Returns the steps for a host that runs some of the members. No command is for another host. */
+function installSteps(restored: Restored): Step[] {
+  const { members, leftOut = [], isRescue = false, services } = restored;
+  const placeOf = (member: PlannedMember): Place[] =>
+    findServices(member, { services, members: [...members, ...leftOut] }).map((service) => ({
+      member,
+      service,
+    }));
+  const byName = (a: PlannedMember, b: PlannedMember): number => a.name.localeCompare(b.name);
+  const own = members
+    .toSorted(byName)
+    .flatMap((member) => findServices(member, restored).map((service) => ({ member, service })));
+  const ownLeftOut = leftOut.toSorted(byName).flatMap(placeOf);
+  const chain = chainInstalls(own, ownLeftOut, restored);
+  const names = joinWithAnd(leftOut.map(({ name, peerUrls }) => name || peerUrls.join()));
+  // Only the operator can know that a member stays down, so no command has this flag.
+  const gone =
+    leftOut.length > 0 ? `; add --gone NAME to each install for ${names}, once stopped or gone for good` : '';
+  if (own.length === members.length && ownLeftOut.length === leftOut.length)
+    return [
+      step(
+        `stop any old member that joined after the backup, and install; a refusal ends the chain${gone}`,
+        chain,
+      ),
+    ];
+  const stop = `etcdkit member stop${isRescue ? ' --restored NAME.etcd' : ''}`;
+  const prepare = `copy each other directory to its host, and run ${stop} on every other old host; go on only if all succeed`;
+  const finish = 'run etcdkit member install NAME.etcd on each host';
+  const shortcut = describeShortcut(own[0]!.service, restored);
+  if (shortcut) return [shortcut, step(`otherwise, ${prepare}; then ${finish}${gone}`)];
+  return [step(prepare), step(`${finish}, first here${gone}`, chain)];
+}
+
+/** A member, and the service of this host that runs it. */
 interface Place {
   member: PlannedMember;
-  host: string;
-  service: HostService | undefined;
+  service: HostService;
 }
-
-function listPlaces(members: readonly PlannedMember[], { services }: Restored, all = members): Place[] {
-  return members
-    .map((member) => ({
-      member,
-      host: parseHost(member.peerUrls[0]!),
-      service: findServices(member, { services, members: all })[0],
-    }))
-    .sort((a, b) => Number(!a.service) - Number(!b.service) || a.member.name.localeCompare(b.member.name));
-}
-
-const commandAt = ({ host, service }: Place, words: ShellText): ShellText =>
-  service ? sh`etcdkit member ${[words, service.flags]}` : overSsh(host, sh`etcdkit member ${words}`);
 
 /**
- * Returns the `member` commands. This host's members come first, so that their checks precede any start. In a rescue, each
- * stop compares the data of its host with the source, so a refusal comes before any data is replaced.
+ * Returns the `member` commands of this host as one command, so that a refusal ends them. In a rescue, each stop compares
+ * the data of its member with the source, so a refusal comes before any data is replaced.
  */
-function installSteps(restored: Restored): Step[] {
-  const { members, leftOut = [], isRescue = false } = restored;
-  // An earlier restore may have left its directory on that host.
-  const copyName = `restore-${formatId(restored.clusterId).slice(0, 8)}`;
-  const places = listPlaces(members, restored);
-  const [first, ...others] = places as [Place, ...Place[]];
-  const left = listPlaces(leftOut, restored, [...members, ...leftOut]);
-  const record = join(first.member.dataDir!, MEMBER_DIRECTORY, SOURCE_RECORD_NAME);
-  const directoryAt = ({ service, member }: Place): string =>
-    service ? member.dataDir! : `${copyName}.etcd`;
-  const recordAt = ({ service }: Place): string => (service ? record : `${copyName}.json`);
-  const stopAt = (place: Place, path: string): ShellText =>
-    commandAt(place, isRescue ? sh`stop ${option('restored', path)}` : sh`stop`);
+function chainInstalls(own: readonly Place[], leftOut: readonly Place[], restored: Restored): ShellText {
+  const [first, ...others] = own as [Place, ...Place[]];
+  const check = restored.isRescue ? option('restored', first.member.dataDir) : '';
   const peers = (restored.omittedUrls ?? []).map((url) => option('peer', url));
-  const installs = places.map((place) =>
-    commandAt(place, sh`install ${[argument(directoryAt(place)), peers]}`),
+  const commands = [
+    ...[...others, ...leftOut].map(({ service }) => sh`etcdkit ${[sh`member stop`, check, service.flags]}`),
+    ...own.map(
+      ({ member, service }) =>
+        sh`etcdkit member install ${[argument(member.dataDir!), peers, service.flags]}`,
+    ),
+  ];
+  return commands.reduce((chain, command) => sh`${chain} && ${command}`);
+}
+
+/** Returns the step with `member restore`, unless that cannot give the same data, as for an earlier point of the input. */
+function describeShortcut(service: HostService, { path, digest, isRescue }: Restored): Step | undefined {
+  if (!service.canRestoreMember || path === undefined || !(isRescue || digest === 'good')) return undefined;
+  const backup = isFile(path) || isDirectory(path) ? path : 'BACKUP';
+  return step(
+    'to restore this cluster without copies, delete these directories, and run this instead',
+    memberRestoreCommand(isSameFile(path, service.dataDir) ? undefined : backup, service.flags),
   );
-  const isRemote = ({ service }: Place): boolean => !service;
-  const copies = others
-    .filter(isRemote)
-    .map((place) => copyOverSsh(place.host, place.member.dataDir!, directoryAt(place)));
-  const leftStops = left.flatMap((place) => [
-    ...(isRescue && isRemote(place) ? [copyOverSsh(place.host, record, recordAt(place))] : []),
-    stopAt(place, recordAt(place)),
-  ]);
-  const check = isRescue ? '; each is checked for later writes' : '';
-  const names = joinWithAnd(left.map(({ member, host }) => member.name || host));
-  // Only the operator can know that a member stays down, so no command has this flag.
-  const gone = left.length > 0 ? `; add --gone NAME for ${names}, once stopped or gone for good` : '';
-  const install =
-    others.length > 0
-      ? 'install each directory; the first member waits for the next ones'
-      : 'stop any other old member, and install the directory';
-  return [
-    step('copy the directories; each host needs etcdkit, and a login as root', copies),
-    step(
-      `stop the other members, and also any that joined after the backup${check}`,
-      others.map((place) => stopAt(place, directoryAt(place))),
-    ),
-    step(`stop the old members that are left out, unless their host is gone for good${check}`, leftStops),
-    step(install + gone, installs),
-    step(
-      'wait for the API server of this host, which had no quorum at its start',
-      others.length > 0 && first.service!.isControlPlane ? [commandAt(first, sh`start`)] : [],
-    ),
-  ].filter(({ commands }) => commands.length > 0);
 }
 
 function manualSteps(restored: Restored): Step[] {

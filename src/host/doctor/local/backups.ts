@@ -13,6 +13,12 @@ interface RunningCluster {
   revision: number;
 }
 
+interface LossSign {
+  text: string;
+  /** The last backup from before the loss. */
+  path: string;
+}
+
 /** A wiped member founds its cluster again, so only the backups show the loss. */
 export const checkBackupAhead: LocalCheck = ({ host, data, own: { status }, beganMs }) => {
   const folder = findBackupDir(host);
@@ -24,19 +30,26 @@ export const checkBackupAhead: LocalCheck = ({ host, data, own: { status }, bega
     // A backup that has appeared since the member answered can be ahead of that answer.
     return stats && stats.mtimeMs < beganMs ? { path, sizeBytes: stats.size } : [];
   });
-  return { proof: listLosses(catalog(files), { clusterId: data.clusterId, revision: status.revision }) };
+  const losses = listLosses(catalog(files), { clusterId: data.clusterId, revision: status.revision });
+  const [first] = losses;
+  return {
+    proof: losses.map(({ text }) => text),
+    ...(first && { fix: { kind: 'restore', path: first.path } }),
+  };
 };
 
 /** Returns the signs of a loss in the series of this cluster. If there is only one series, any id may continue it. */
-export function listLosses(all: readonly Series[], cluster: RunningCluster): string[] {
+export function listLosses(all: readonly Series[], cluster: RunningCluster): LossSign[] {
   const own = all.filter(
     ({ past }) => all.length === 1 || past.some(({ clusterId }) => clusterId === cluster.clusterId),
   );
   return own.flatMap((series) => {
     const { newest, openFall } = series;
-    if (openFall && !isBack(series, cluster)) return describeOpenFall(series)!;
+    if (openFall && !isBack(series, cluster))
+      return { text: describeOpenFall(series)!, path: openFall.before.path };
     if (!newest || !isFall({ before: newest, after: cluster })) return [];
-    return `${newest.path} has revision ${newest.revision}, and this member only ${cluster.revision}`;
+    const { path, revision } = newest;
+    return { text: `${path} has revision ${revision}, and this member only ${cluster.revision}`, path };
   });
 }
 

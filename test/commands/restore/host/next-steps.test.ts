@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { option } from '../../../../src/base/text/shell.ts';
+import { option, shellQuote } from '../../../../src/base/text/shell.ts';
 import type { HostService } from '../../../../src/commands/restore/request.ts';
 import { planNextSteps } from '../../../../src/commands/restore/host/next-steps.ts';
 
@@ -31,7 +31,6 @@ const stepsOf = (over: Partial<Restored> = {}): ReturnType<typeof planNextSteps>
   planNextSteps({
     members: ['a', 'b', 'c'].map((name) => memberAt(name)),
     oldMembers: [],
-    clusterId: 0x1234567890n,
     token: 't',
     isTokenRandom: true,
     isAllMembers: true,
@@ -43,31 +42,35 @@ const stepsOf = (over: Partial<Restored> = {}): ReturnType<typeof planNextSteps>
 
 const commandsOf = (over?: Partial<Restored>): string[] => stepsOf(over).flatMap(({ commands }) => commands);
 
-test('stops the other hosts, and installs on this one first', () => {
-  assert.deepEqual(commandsOf(), [
-    'scp -rp out/a.etcd a:restore-12345678.etcd',
-    'scp -rp out/c.etcd c:restore-12345678.etcd',
-    'ssh -t a etcdkit member stop',
-    'ssh -t c etcdkit member stop',
+test('prints no command for another host', () => {
+  assert.deepEqual(commandsOf(), ['etcdkit member install out/b.etcd']);
+  assert.match(
+    stepsOf({ isRescue: true })[0]!.text,
+    /member stop --restored NAME.etcd on every other old host/,
+  );
+});
+
+test('points to member restore, if that gives the same data', () => {
+  const [path, dataDir] = [import.meta.filename, import.meta.dirname];
+  const services = [serviceOf('b', { canRestoreMember: true, dataDir })];
+  const restore = 'etcdkit member restore';
+  assert.deepEqual(commandsOf({ services, path, digest: 'good' }), [`${restore} ${shellQuote(path)}`]);
+  assert.deepEqual(commandsOf({ services, path: '-', digest: 'good' }), [`${restore} BACKUP`]);
+  assert.deepEqual(commandsOf({ services, path: dataDir, digest: 'recovered', isRescue: true }), [restore]);
+  assert.deepEqual(commandsOf({ services, path, digest: 'recovered' }), [
     'etcdkit member install out/b.etcd',
-    'ssh -t a etcdkit member install restore-12345678.etcd',
-    'ssh -t c etcdkit member install restore-12345678.etcd',
   ]);
 });
 
-test('ends with member start on a control plane, unless it is the only member', () => {
-  const services = [serviceOf('b', { isControlPlane: true })];
-  assert.equal(commandsOf({ services }).at(-1), 'etcdkit member start');
-  assert.deepEqual(commandsOf({ services, members: [memberAt('b')] }), ['etcdkit member install out/b.etcd']);
-});
-
-test('selects each container of this host, without ssh', () => {
+test('chains the commands for the containers of this host, with each check before the first install', () => {
   const services = ['a', 'b'].map((name) => serviceOf(name, { flags: [option('installation', name)] }));
-  assert.deepEqual(commandsOf({ services, members: [memberAt('a'), memberAt('b')] }), [
-    'etcdkit member stop --installation b',
+  const chain = [
+    'etcdkit member stop --restored out/a.etcd --installation b',
     'etcdkit member install out/a.etcd --installation a',
     'etcdkit member install out/b.etcd --installation b',
-  ]);
+  ];
+  const members = [memberAt('a'), memberAt('b')];
+  assert.deepEqual(commandsOf({ services, members, isRescue: true }), [chain.join(' && ')]);
 });
 
 test('finds the host of a member without a name by its peer URL', () => {
