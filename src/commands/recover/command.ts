@@ -52,7 +52,8 @@ export const recoverCommand = defineOperation({
       lost,
       command,
       inputFlags: identityFlags(identity),
-      canRestoreMember: result.output !== null && canRestoreMember(),
+      canRestoreMember:
+        result.output !== null && canRestoreMember(call.environment['ETCDKIT_ROOT'] || undefined),
       isVerbose: verbose,
     });
     return { text, verdict: result.verdict };

@@ -21,7 +21,7 @@ import {
   nameOfPeer,
   votersIn,
 } from './model.ts';
-import { newClusterStep } from './restore-steps.ts';
+import { backupStep, newClusterStep } from './restore-steps.ts';
 import { wouldSkipVersion } from './versions.ts';
 
 export type GatedAction =
@@ -298,6 +298,12 @@ export function adviceForNeed(need: NeedName, facts: DoctorFacts | undefined): [
       ),
     ];
   const condition = NEW_CLUSTER_CONDITIONS[need];
+  // A survivor has later writes than any backup.
+  if (need === 'othersServe' && facts?.store.hasKeys === false)
+    return [
+      step(NEED_ADVICE[need]),
+      backupStep(`${condition}, follow doctor on a host that has data. If none has`, facts),
+    ];
   return [step(NEED_ADVICE[need]), ...(condition === undefined ? [] : [newClusterStep(condition, facts)])];
 }
 

@@ -7,6 +7,7 @@ import { encodeReceipt, parseReceipt } from '../../../src/commands/member/receip
 import { put } from '../../store/apply/state-machine.ts';
 import { sealed } from '../../store/database-builder.ts';
 import { runCommand } from '../../support/command.ts';
+import { diagnoseRoot } from '../../support/doctor-facts.ts';
 import { treeOf } from '../../support/member-copy.ts';
 import { scratch } from '../../support/scratch.ts';
 import type { SimulatedMember } from '../../support/simulated-member.ts';
@@ -76,6 +77,36 @@ test('writes a backup before it stops etcd, keeps the old data, and prints the j
   actions.stop = () => assert.fail('a second run must not restore again');
   await h1.run(`restore ${backup} ${receipts} --yes`);
   assert.deepEqual(treeOf(h1.dataDir), restored);
+});
+
+test('verify and recover name it on the host of a member, and doctor keeps the joins', async (t) => {
+  const { h1, backup, stopOthers } = await setUp(t);
+  const rescued = join(scratch(t), 'rescued.db');
+  const environment = { ETCDKIT_ROOT: h1.root };
+  for (const [line, path] of [
+    [['verify', backup], backup],
+    [['recover', backup, '-o', rescued], rescued],
+  ] as const) {
+    const { stdout } = await runCommand(line, { environment });
+    assert.ok(stdout.includes(`etcdkit member restore ${path}\n`), stdout);
+  }
+  assert.match((await runCommand(['verify', backup])).stdout, /etcdkit restore \S+ --all-members/);
+  const receipts = await stopOthers();
+  await h1.run(`restore ${backup} ${receipts} --yes`);
+  const { awaited } = (await diagnoseRoot(h1.root)).facts.host;
+  assert.equal(awaited!.members.map(({ receipt }) => `--stopped ${receipt}`).join(' '), receipts);
+});
+
+test('names its new peer URL in the joins, because the data of the others has the old one', async (t) => {
+  const url = peerUrlOf(9);
+  const { h1, stopOthers } = await setUp(
+    t,
+    `--initial-advertise-peer-urls=${url}`,
+    `--listen-peer-urls=${url}`,
+  );
+  const { exitCode, stdout, stderr } = await h1.run(`restore ${await stopOthers()} --yes`);
+  assert.equal(exitCode, 0, stderr);
+  assert.equal(stdout.split(`--peer ${url}\n`).length, 3, stdout);
 });
 
 test('a rescue stops etcd first, and so has its last write', async (t) => {

@@ -113,6 +113,7 @@ export const restoreOnWipedHost: Scenario = {
       /unknown which writes.* h2 and h3 must stop first/,
     );
     const [r2 = '', r3 = ''] = await stopForReceipts(operator, h2, h3);
+    assert.deepEqual(commandsIn('restoreInReadme'), commandsIn('restoreCluster'));
     const [, restore, join] = commandsIn('restoreCluster').map((command) =>
       command
         .replace('BACKUP', 'backup.db')

@@ -169,7 +169,7 @@ function installSteps(restored: Restored): Step[] {
         chain,
       ),
     ];
-  const stop = `etcdkit member stop${isRescue ? ' --restored NAME.etcd' : ''}`;
+  const stop = isRescue ? sh`etcdkit member stop --restored NAME.etcd` : sh`etcdkit member stop`;
   const prepare = `copy each other directory to its host, and run ${stop} on every other old host; go on only if all succeed`;
   const finish = 'run etcdkit member install NAME.etcd on each host';
   const shortcut = describeShortcut(own[0]!.service, restored);
