@@ -5,6 +5,7 @@
 import { join, resolve } from 'node:path';
 import { isDirectory, isFile } from '../../base/fs/directory.ts';
 import { ownedDisk, readOwner } from '../../base/fs/ownership.ts';
+import { removeTree } from '../../base/fs/remove-tree.ts';
 import { ToolError, UsageError } from '../../errors.ts';
 import { MEMBER_DIRECTORY } from '../../format/datadir.ts';
 import { formatId, isMemberCalled } from '../../format/ids.ts';
@@ -271,6 +272,8 @@ export class Installation {
     );
     const bring = this.#options.restore ? moveBeside : copyBeside;
     await bring(this.#restored.memberDir, place, { ...this.#context, disk });
+    // A second run that only starts etcd would leave the rest, which can hold the keys that a bundle includes.
+    if (this.#options.restore) removeTree(this.#context.disk, this.#options.path);
   }
 
   /** Until its stop, the member can take further writes, and a peer can return. */

@@ -62,7 +62,7 @@ test('writes a backup before it stops etcd, keeps the old data, and prints the j
   const { exitCode, stdout, stderr } = await h1.run(`restore ${backup} ${receipts} --yes`);
   assert.equal(exitCode, 0, stderr);
   assert.match(stderr, /gives up 1 write after revision 2/);
-  assert.deepEqual(events, ['stop', 'member', 'member.etcdkit-new', 'restore.etcdkit-new', 'start']);
+  assert.deepEqual(events, ['stop', 'member', 'member.etcdkit-new', 'start']);
   const joins = Array.from(
     stdout.matchAll(/member replace --copy-from h1 (--stopped \S+)$/gm),
     ([, flag]) => flag,
