@@ -109,6 +109,14 @@ test('names its new peer URL in the joins, because the data of the others has th
   assert.equal(stdout.split(`--peer ${url}\n`).length, 3, stdout);
 });
 
+test('does not take data that was set aside for the last state of a wiped host', async (t) => {
+  const { m1, h1, backup, assertRefused } = await setUp(t);
+  m1.apply(put('later'));
+  await h1.setData(m1);
+  renameSync(join(h1.dataDir, 'member'), join(h1.dataDir, 'member.old-20260101T000000'));
+  await assertRefused(backup, /unknown which writes after revision 2/);
+});
+
 test('a rescue stops etcd first, and so has its last write', async (t) => {
   const { m1, h1, actions, stopOthers, listKeys } = await setUp(t);
   const receipts = await stopOthers();
