@@ -277,7 +277,13 @@ class Restoration {
     this.#judgeReceipts(data);
     const keys = member.host.kind === 'kubeadm' ? readApiServerKeys(member.host.root) : undefined;
     const restored = await readRestoredDirectory(data.result.members[0]!.dataDir!, context, keys?.keyring);
-    const awaited = this.#accounts.stopped.map(({ parsed: _, ...stopped }) => stopped);
+    const awaited = this.#accounts.stopped.map(({ name, peerUrls, isLearner, receipt, needsPeer }) => ({
+      name,
+      peerUrls,
+      isLearner,
+      receipt,
+      needsPeer,
+    }));
     const restore = { source: this.#path ?? '', awaited, oldUrls: this.#oldUrls };
     const installation = new Installation(
       member,
