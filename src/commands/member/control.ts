@@ -21,6 +21,7 @@ import type {
   MemberStopOptions,
   MemberStopResult,
 } from './types.ts';
+import { findCurrentData } from './old-data.ts';
 import { issueReceipt } from './own-receipt.ts';
 import { compareOldData } from './rescue-check.ts';
 
@@ -129,7 +130,11 @@ export function memberStop(options: MemberStopOptions, context: Context): Promis
   let warnings: string[] = [];
   const source = options.restored === undefined ? undefined : readSource(options.restored);
   const compare = (start: string): Promise<string[]> =>
-    compareOldData(dataPlaceOf(member.host), { source, refusal: { start, override: GIVE_UP } }, context);
+    compareOldData(
+      dataPlaceOf(member.host),
+      { source, isWiped: findCurrentData(member) === undefined, refusal: { start, override: GIVE_UP } },
+      context,
+    );
   const plan = async (): Promise<StopPlan> => {
     assertControllable(member, 'stop');
     const model = await member.look({ isQuick: true });

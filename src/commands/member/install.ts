@@ -54,7 +54,7 @@ import { installInDirectory } from './install-directory.ts';
 import { ALREADY_INSTALLED, describeExchange, INSTALL_REFUSAL } from './install-plan.ts';
 import { carryOut, LocalMember } from './local-member.ts';
 import type { MemberControlPlan, MemberInstallOptions, MemberInstallResult, MemberStep } from './types.ts';
-import { countOldMembers, readOldData } from './old-data.ts';
+import { countOldMembers, findCurrentData, readOldData } from './old-data.ts';
 import { compareOldData } from './rescue-check.ts';
 import { writeFiles } from './host-files.ts';
 
@@ -117,6 +117,8 @@ export class Installation {
   readonly #context: Context;
   #steps: Array<MemberStep<InstallStepId>> = [];
   #warnings: string[] = [];
+  /** It is read before this run's own record, with which data that was set aside would count again. */
+  #isWiped = false;
 
   constructor(
     member: LocalMember,
@@ -139,6 +141,7 @@ export class Installation {
     const { facts } = await this.#look();
     const place = dataPlaceOf(member.host);
     if (isInstalled(place, restored)) return await this.#planSecondRun();
+    this.#isWiped = findCurrentData(member) === undefined;
     assertHostFits(facts, restored);
     member.assertAllowed('install');
     const { keys, allowMissingKeys, restore } = this.#options;
@@ -238,7 +241,12 @@ export class Installation {
     const place = dataPlaceOf(this.#member.host);
     assertNotOfSameCluster(place, this.#restored);
     const { allowLowerRevision, acceptLoss } = this.#options;
-    const comparison = { source: this.#restored.source, acceptLoss, refusal: INSTALL_REFUSAL };
+    const comparison = {
+      source: this.#restored.source,
+      acceptLoss,
+      isWiped: this.#isWiped,
+      refusal: INSTALL_REFUSAL,
+    };
     this.#warnings = await compareOldData(place, comparison, this.#context);
     if (!allowLowerRevision)
       assertRevisionHolds(await readOldData(place, this.#restored, this.#context), this.#restored);

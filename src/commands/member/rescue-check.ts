@@ -18,6 +18,8 @@ interface Comparison {
   /** Absent for a directory without a record. */
   source: SourceRecord | undefined;
   acceptLoss?: boolean | undefined;
+  /** Whether the only data is what an earlier, finished command has set aside. */
+  isWiped?: boolean;
   /** The start of a refusal, and the sentence that says how to go on anyway. */
   refusal: { start: string; override: string };
 }
@@ -25,13 +27,14 @@ interface Comparison {
 /** Returns a warning about the writes that are given up, or may be. Throws `member.refused` if a rescue would drop any. */
 export async function compareOldData(
   place: DataPlace,
-  { source, acceptLoss, refusal }: Comparison,
+  { source, acceptLoss, isWiped, refusal }: Comparison,
   { signal }: Context,
 ): Promise<string[]> {
   const old = findOldData(place);
   if (!old || !source) return [];
   const later = await findLaterWrites(old, source, new Pacer({ signal }));
-  if (!later) return compareOtherHistory(old, { source, acceptLoss, refusal });
+  // The command that has set another history aside has given it up already.
+  if (!later) return isWiped ? [] : compareOtherHistory(old, { source, acceptLoss, refusal });
   const unknown = `${old.memberDir} is damaged or incomplete, so it is unknown whether it has later writes`;
   if (later.count === 0) return later.isIncomplete ? [unknown] : [];
   const writes = `${later.isIncomplete ? 'at least ' : ''}${plural(later.count, 'write')}`;

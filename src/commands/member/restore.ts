@@ -197,14 +197,14 @@ class Restoration {
     const doubts = this.#judgeReceipts(data);
     if (this.#options.backup === undefined) return { warnings: [...doubts], notes: [] };
     const place = dataPlaceOf(this.#member.host);
-    const comparison = { source, acceptLoss: this.#options.acceptLoss, refusal: REFUSAL };
+    const isWiped = findCurrentData(this.#member) === undefined;
+    const comparison = { source, acceptLoss: this.#options.acceptLoss, isWiped, refusal: REFUSAL };
     const own = await compareOldData(place, comparison, this.#context);
     if (source.isRescue) return { warnings: [...own, ...doubts], notes: [] };
     const { sentences, knownNames } = describeGivenUp(this.#accounts.stopped, source);
     const warnings = [...own, ...sentences];
     // Data that an earlier command has set aside does not show how far the cluster has come.
-    const isOwnCurrent = findCurrentData(this.#member) !== undefined;
-    if (sentences.length > 0 || (own.length > 0 && isOwnCurrent)) return { warnings, notes: [] };
+    if (sentences.length > 0 || (own.length > 0 && !isWiped)) return { warnings, notes: [] };
     const { store, settings } = this.#member.model.facts;
     const names = [...(store.hasKeys ? [settings.name] : []), ...knownNames];
     const after = `after revision ${source.revision}`;

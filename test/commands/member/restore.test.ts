@@ -117,6 +117,23 @@ test('does not take data that was set aside for the last state of a wiped host',
   await assertRefused(backup, /unknown which writes after revision 2/);
 });
 
+test('another history refuses a rescue, unless an earlier command has set it aside', async (t) => {
+  const { m2, h1, h2 } = await setUp(t);
+  const out = join(scratch(t), 'out');
+  await runCommand(['restore', h1.dataDir, '--all-members', out, '--root', h1.root]);
+  await h2.setData(m2, { clusterId: 9n });
+  const lines = [
+    `stop --restored ${out}/h2.etcd --dry-run`,
+    `install ${out}/h2.etcd --gone h1 --gone h3 --yes`,
+  ];
+  for (const line of lines) assert.match((await h2.run(line)).stderr, /has keys of another history/);
+  renameSync(join(h2.dataDir, 'member'), join(h2.dataDir, 'member.old-20260101T000000'));
+  for (const line of lines) {
+    const { exitCode, stderr } = await h2.run(line);
+    assert.equal(exitCode, 0, stderr);
+  }
+});
+
 test('a rescue stops etcd first, and so has its last write', async (t) => {
   const { m1, h1, actions, stopOthers, listKeys } = await setUp(t);
   const receipts = await stopOthers();
