@@ -226,7 +226,7 @@ async function assertAgreement(t: TestContext, files: readonly File[], nowMs: nu
         assert.ok(choice.includes(`${newestBackup!.path} of cluster`), choice);
   } else if (open.length > 0) {
     for (const choice of [drilled, restored])
-      assert.ok(choice.includes(`after ${open[0]!.before}, so`) && choice.includes(newest.path), choice);
+      assert.ok(choice.includes(`after ${open[0]!.earlierPath}, so`) && choice.includes(newest.path), choice);
     assert.ok(verified.inputs.every(({ next }) => !next.join().includes(`restore ${newest.path}`)));
   } else if (series!.backups.at(-1) === newest) {
     assert.deepEqual([verified.newestGood, drilled], [newest.path, newest.path]);

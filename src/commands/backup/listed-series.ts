@@ -31,9 +31,9 @@ export interface ListedSeriesBackup {
 /** Two consecutive backups, between which the revision fell, or more than half of the keys went. */
 export interface ListedFall {
   /** Path of the earlier one. */
-  before: string;
+  earlierPath: string;
   /** Path of the later one. */
-  after: string;
+  laterPath: string;
   /** Whether the data is not back, and the later backups cover less than seven days. */
   open: boolean;
 }
@@ -76,8 +76,8 @@ export function toListedSeries(series: Series, retention: Retention): ListedSeri
     backups,
     newestBackup: backups.find(({ path }) => path === series.newest?.path) ?? null,
     falls: series.falls.map((fall) => ({
-      before: fall.before.path,
-      after: fall.after.path,
+      earlierPath: fall.before.path,
+      laterPath: fall.after.path,
       open: fall === series.openFall,
     })),
   };

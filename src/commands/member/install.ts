@@ -110,6 +110,7 @@ interface InstallationOptions extends Omit<MemberInstallOptions, 'onPlan' | 'onC
   restore?: { source: string; awaited: AwaitedMember[]; oldUrls: readonly string[] };
 }
 
+/** @internal */
 export class Installation {
   readonly #member: LocalMember;
   readonly #restored: RestoredDirectory;

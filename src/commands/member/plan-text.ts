@@ -51,7 +51,7 @@ export function stopText(result: MemberStopResult): string {
 
 export function restoreResultText(result: MemberRestoreResult): string {
   const isPlan = result.dryRun && result.steps.length > 0;
-  return controlText(result, 'restore') + (isPlan ? '' : result.next.map(nextStepLines).join(''));
+  return controlText(result, 'restore') + (isPlan ? '' : result.joinSteps.map(nextStepLines).join(''));
 }
 
 function stateText({ name, state, absentNames: absent, revision }: MemberControlPlan): string {

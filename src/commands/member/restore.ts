@@ -108,8 +108,8 @@ class Restoration {
     const steps = (await isStarted(member)) ? [] : [START_STEP];
     if (steps.length > 0) member.assertAllowed('start');
     const notes = ['this command has restored the member before'];
-    const next = this.#describeJoins(listUnjoined(awaited, member.model.members), facts.store.hasUsers);
-    return { ...describePlan(member, steps, { notes }), next };
+    const joinSteps = this.#describeJoins(listUnjoined(awaited, member.model.members), facts.store.hasUsers);
+    return { ...describePlan(member, steps, { notes }), joinSteps };
   }
 
   async #planRestore(): Promise<MemberRestorePlan> {
@@ -148,7 +148,7 @@ class Restoration {
       notes: [...notes, ...describeLeasedKeys(result.leasedKeyCount), ...users],
       warnings: allWarnings,
     });
-    return { ...plan, absentNames: [], next: this.#describeJoins(stopped, isAuthEnabled) };
+    return { ...plan, absentNames: [], joinSteps: this.#describeJoins(stopped, isAuthEnabled) };
   }
 
   get #oldUrls(): string[] {
@@ -244,13 +244,13 @@ class Restoration {
 
   async run(): Promise<MemberRestorePlan> {
     const member = this.#member;
-    const { steps, notes, warnings, next } = this.#plan;
+    const { steps, notes, warnings, joinSteps } = this.#plan;
     member.setDeadline(this.#options.deadline);
     if (steps[0] === START_STEP) {
       this.#options.onStep?.(START_STEP);
       await startAndWait(member);
     } else await this.#restoreAndInstall();
-    return { ...describePlan(member, steps, { notes, warnings }), next };
+    return { ...describePlan(member, steps, { notes, warnings }), joinSteps };
   }
 
   async #restoreAndInstall(): Promise<void> {

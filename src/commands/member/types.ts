@@ -113,7 +113,7 @@ export interface MemberRestoreOptions extends MemberChangeOptions<MemberRestoreP
 /** The plan of `memberRestore`, with the state of the member. */
 export interface MemberRestorePlan extends MemberControlPlan {
   /** The steps with which the other hosts join afterwards, one after another. */
-  next: Step[];
+  joinSteps: Step[];
 }
 
 /** The result of `memberRestore`. */
