@@ -15,6 +15,8 @@ const SOURCE_DIR = fileURLToPath(new URL('../../src', import.meta.url));
 const STAGING = join(SOURCE_DIR, 'base/fs/staging.js');
 /** The table of commands. Help and completion import it, but run none of the commands. */
 const COMMAND_TABLE = join(SOURCE_DIR, 'cli/commands.js');
+/** Every reader imports it. It writes only a temporary copy of a running member. */
+const CAPTURE = join(SOURCE_DIR, 'output/capture/capture.js');
 const RELATIVE_IMPORT = /\b(?:from |import ?\(?)['"](\.[^'"]+)['"]/g;
 
 const ONLY_SERVICE = 'changes only the service of a host, which test/hosts covers';
@@ -35,13 +37,12 @@ const EXEMPT: Readonly<Record<string, string>> = {
   'member start': ONLY_SERVICE,
   'member stop': ONLY_SERVICE,
   serve: 'is covered by server-faults.test.ts, server-power.test.ts and server-kills.test.ts',
-  'upgrade check': 'writes only a temporary copy of a running member',
 };
 
 function reachesStaging(entry: string): boolean {
   const reached = new Set([join(SOURCE_DIR, entry)]);
   for (const path of reached) {
-    if (path === COMMAND_TABLE) continue;
+    if (path === COMMAND_TABLE || path === CAPTURE) continue;
     for (const [, specifier] of readFileSync(path, 'utf8').matchAll(RELATIVE_IMPORT))
       reached.add(resolve(dirname(path), specifier!));
   }

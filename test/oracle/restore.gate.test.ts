@@ -314,7 +314,7 @@ describe('a bumped revision', { concurrency: 2 }, () => {
     const { old: bounds, newRevision } = report.bump!;
     // The bound is the stored revision, plus one for each entry.
     assert.ok(bounds[0]!.revision >= header.revision && bounds[0]!.revision < 2 * header.revision + 100);
-    assert.ok(newRevision > header.revision + 1e9);
+    assert.equal(newRevision, bounds[0]!.revision + 1e8);
     const server = await started(t, '3.6', start);
     assert.equal((await getAll(server)).header.revision, report.bump!.newRevision);
   });

@@ -270,8 +270,9 @@ test('rejects a missing, empty or locked input before listening', async (t) => {
   writeFileSync(join(folder, 'empty'), '');
   await assert.rejects(start(t, mountOf(join(folder, 'empty'))), codeOf('kind.empty'));
   const dataDir = copyFixture(folder, '3.6');
-  const lock = await lockExclusive(join(dataDir, 'member', 'snap', 'db'), { timeoutMs: 1 });
-  await assert.rejects(start(t, mountOf(dataDir)), codeOf('lock.held'));
+  const database = join(dataDir, 'member', 'snap', 'db');
+  const lock = await lockExclusive(database, { timeoutMs: 1 });
+  await assert.rejects(start(t, mountOf(database)), codeOf('lock.held'));
   lock.release();
 });
 

@@ -278,7 +278,7 @@ test('rolls a migration back in the reverse order of its commit', async (t) => {
 
 test('removes what a killed run has staged for the same directory, and nothing else', (t) => {
   const folder = scratch(t);
-  const { pid: ended } = spawnSync('true');
+  const { pid: ended } = spawnSync(process.execPath, ['--version']);
   const kept = [`.other.etcdkit-${ended}-00000000`, `.out.etcdkit-${process.ppid}-00000000`];
   const removed = [`.out.etcdkit-${ended}-00000000`, `.out.etcdkit-${process.pid}-00000000`];
   for (const name of [...kept, ...removed]) mkdirSync(join(folder, name, 'member'), { recursive: true });

@@ -151,7 +151,11 @@ test('--revert needs a selector and a directory', async () => {
 
 test('CBOR is unsupported, and not damage', async () => {
   const records = [1, 2].map((n) =>
-    put(n + 1, '/registry/example.com/widgets/a/w', { value: Buffer.of(0xd9, 0xd9, 0xf7, n) }),
+    put(n + 1, '/registry/example.com/widgets/a/w', {
+      value: Buffer.of(0xd9, 0xd9, 0xf7, n),
+      createRevision: 2,
+      version: n,
+    }),
   );
   writeFileSync(join(directory, 'cbor.db'), buildDatabase({ records }));
   for (const line of ['diff cbor.db@2 cbor.db', 'get cbor.db', 'extract cbor.db -o cbor']) {
