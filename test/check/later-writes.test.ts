@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { rmSync, writeFileSync } from 'node:fs';
+import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { Pacer } from '../../src/base/work/pacer.ts';
@@ -8,6 +8,7 @@ import type { SourceRecord } from '../../src/datadir/source-record.ts';
 import { formatId } from '../../src/format/ids.ts';
 import { put } from '../store/apply/state-machine.ts';
 import { MEMBER } from '../store/database-builder.ts';
+import { endOf } from '../support/member-copy.ts';
 import { databasePath, SimulatedMember, walPath } from '../support/simulated-member.ts';
 import { puts } from '../support/workloads.ts';
 
@@ -72,4 +73,23 @@ test('reads what damage has left, and says that the rest is unknown', async (t) 
   for (const dataDir of [noWal, gap]) rmSync(walPath(dataDir), { recursive: true });
   assert.deepEqual(await find(noWal, source), { count: 3, isIncomplete: true });
   assert.deepEqual(await find(gap, source), { count: 0, isIncomplete: true });
+});
+
+test('knows its history by any member of the source, and a gap from one missing entry on', async (t) => {
+  const [member, source] = await withSource(t);
+  member.apply(put('x'), put('y', 'last value'));
+  const members = [{ id: '7', name: '', peerUrls: [] }, ...source.members];
+  assert.deepEqual(await find(await member.directory(), { ...source, members }), complete(2));
+  for (const [distance, expected] of [
+    [1, complete(2)],
+    [2, { count: 1, isIncomplete: true }],
+  ] as const) {
+    const dataDir = await member.directory({ firstIndex: source.index + distance });
+    rmSync(databasePath(dataDir));
+    assert.deepEqual(await find(dataDir, source), expected);
+  }
+  const dataDir = await member.directory();
+  const { file } = endOf(walPath(dataDir));
+  writeFileSync(file, readFileSync(file, 'latin1').replace('last value', 'lost value'), 'latin1');
+  assert.deepEqual(await find(dataDir, source), { count: 2, isIncomplete: true });
 });

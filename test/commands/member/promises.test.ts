@@ -149,6 +149,12 @@ const REFUSALS: readonly Refusal[] = [
     words: 'backup.db --initial-cluster m3.6=http://a:2380,b=http://b:2380',
     line: `member install out/b.etcd ${INTO_DATA}`,
   },
+  { when: 'a mistyped place', reason: /is not a directory/, line: INSTALL.replace(' data ', ' dtaa ') },
+  {
+    when: 'the folder above the data',
+    reason: /not the data directory/,
+    line: INSTALL.replace(' data ', ' . '),
+  },
   {
     when: 'the wrong level of the data',
     reason: /not the data directory/,
@@ -369,6 +375,12 @@ const HOST_REFUSALS: ReadonlyArray<
       const status = { ...readState('diverged').status, revision: facts.store.revision + 1 };
       Object.assign(facts, { isRunning: true, status });
     },
+  ],
+  [
+    'an unfinished restore beside a peer of the old cluster',
+    RESTORED,
+    /runs the old cluster/,
+    (facts) => Object.assign(facts, { peers: [OLD_PEER] }),
   ],
   [
     'an installed restore that was stopped on purpose',

@@ -1,6 +1,15 @@
 /** The promises of `member restore` and of its receipts. `test/hosts` runs it with real etcd. */
 import assert from 'node:assert/strict';
-import { globSync, mkdirSync, readdirSync, renameSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
+import {
+  copyFileSync,
+  globSync,
+  mkdirSync,
+  readdirSync,
+  renameSync,
+  rmSync,
+  truncateSync,
+  writeFileSync,
+} from 'node:fs';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { encodeReceipt, parseReceipt } from '../../../src/commands/member/receipt.ts';
@@ -11,7 +20,7 @@ import { diagnoseRoot } from '../../support/doctor-facts.ts';
 import { treeOf } from '../../support/member-copy.ts';
 import { scratch } from '../../support/scratch.ts';
 import type { SimulatedMember } from '../../support/simulated-member.ts';
-import { editFacts, stageCluster } from './staged-host.ts';
+import { editFacts, readState, stageCluster } from './staged-host.ts';
 import { NUMBERS, peerUrlOf, recordService, StagedHost, startMember } from './three-hosts.ts';
 
 async function setUp(t: TestContext, ...flags: string[]) {
@@ -205,6 +214,14 @@ const DOUBTS: ReadonlyArray<[when: string, reason: RegExp, prepare: (site: Site)
     },
   ],
   [
+    'a WAL that ends before its database',
+    /h3 may have later writes/,
+    async ({ h3, m3 }) => {
+      m3.apply(put('acknowledged'));
+      await h3.setData(m3, { lastIndex: m3.lastIndex - 1 });
+    },
+  ],
+  [
     'a lost WAL',
     /h3 may have later writes/,
     async ({ h3 }) => rmSync(join(h3.dataDir, 'member/wal'), { recursive: true }),
@@ -297,4 +314,35 @@ test('a join refuses the receipt of another host, and data that has changed sinc
   await h3.setData(m3);
   const { exitCode, stderr } = await join(own);
   assert.deepEqual([exitCode, /changed since the receipt/.test(stderr), events], [4, true, []]);
+});
+
+test('takes neither other receipts nor another backup for a second run', async (t) => {
+  const { h1, backup, stopOthers } = await setUp(t);
+  const receipts = await stopOthers();
+  await h1.run(`restore ${backup} ${receipts} --yes`);
+  const isSecondRun = async (words: string): Promise<boolean> =>
+    (await h1.run(`restore ${words} --dry-run --json`)).stdout.includes('has restored the member before');
+  const other = join(backup, '../other.db');
+  copyFileSync(backup, other);
+  const { status } = readState('kubeadm-healthy');
+  editFacts(t, (facts) => {
+    delete facts.host.stop;
+    Object.assign(facts, { isRunning: true, status });
+  });
+  const first = receipts.split(' ', 2).join(' ');
+  assert.equal(await isSecondRun(`${backup} ${receipts}`), true);
+  for (const words of [`${other} ${receipts}`, `${backup} ${first} --gone h3`])
+    assert.equal(await isSecondRun(words), false, words);
+});
+
+test('a rescue compares the receipts again with the data after its stop', async (t) => {
+  const { m1, m3, h1, h3, events, actions, stopOthers } = await setUp(t);
+  const database = await m1.commit();
+  for (const member of [m1, m3]) member.apply(put('acknowledged'));
+  await Promise.all([h1.setData(m1), h3.setData(m3)]);
+  const receipts = await stopOthers();
+  actions.stop = () => h1.setData(m1, { database, lastIndex: m1.lastIndex - 1 });
+  const { exitCode, stderr } = await h1.run(`restore ${receipts} --yes`);
+  assert.match(stderr, /h3 has later writes/);
+  assert.deepEqual([exitCode, events, readdirSync(h1.dataDir)], [4, ['stop'], ['member']]);
 });
