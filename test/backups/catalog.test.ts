@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { catalog, type Series } from '../../src/backups/catalog.ts';
 import { parseBackupName } from '../../src/backups/name.ts';
 import { listLosses } from '../../src/host/doctor/local/backups.ts';
-import { backupName } from '../support/backup-names.ts';
+import { backupName, FILLER, sealOf } from '../support/backup-names.ts';
 import { readPage } from '../support/pages.ts';
 import { parseHistory } from './histories.ts';
 
@@ -16,6 +16,7 @@ for (const [title, history, expected] of [
   ['an id that returns long after a restore', 'A2/1 B7/8 B8/8 B9/8 A3/1', ['2 7 8 9 3']],
   ['two restores and two wipes', 'A5/8 B7/8 A1/0 C9/8 A2/0', ['5 7 1 9 2']],
   ['an id that goes on beside another', 'A5/8 B1/1 A6/8', ['5 6', '1']],
+  ['an id that returns after one backup of another, with a failed run', 'A5/8 B1/1 A6/8!', ['5 6', '1']],
   ['two ids that both return', 'A5/8 B1/1 A2/0 B3/1', ['5 2', '1 3']],
   ['a restore of one of two clusters', 'A5/8 B1/1 A6/8 B2/1 C9/8 B3/1', ['5 6 9', '1 2 3']],
 ] as const)
@@ -33,6 +34,11 @@ for (const [title, history, beforeRevision] of [
   ['seven days of backups after a wipe', `50/100${' 1/0'.repeat(8)}`, undefined],
   ['a wiped cluster that has grown since', '50/100 1/0 60/60', 50],
   ['keys that are back', '50/100 51/0 60/95', undefined],
+  ['nine tenths of the keys that are back', '50/100 51/0 60/90', undefined],
+  ['fewer keys that are back', '50/100 51/0 60/89', 50],
+  ['keys that are back below the old revision', '50/100 1/0 49/100', 50],
+  ['a restore of too few keys', 'A50/100 A1/0 B60/49', 50],
+  ['keys that are back only in a damaged backup', '50/100 51/0 60/100!', 50],
   ['a restore of the data', 'A50/100 A1/0 B60/60', undefined],
   ['a wipe, its restore and a second wipe', 'A50/106 A1/0 B60/105 B70/105 A1/0', 70],
   ['a second, smaller loss', '50/100 9/10 1/0', 50],
@@ -79,4 +85,35 @@ test('reads back every part of a name, also with a source that looks like its ot
         const name = { ...figures, source, rules, seal, mark, extension: '.db.gz.age' } as const;
         assert.deepEqual(parseBackupName(backupName(name)), name);
       }
+});
+
+test('a file that contradicts the size or the digest in its name is damaged', () => {
+  const [sealed, unsealed, { digest }] = [backupName({ rules: '' }), backupName(), sealOf(FILLER)];
+  for (const [file, mark] of [
+    [{ path: sealed, sizeBytes: 600, digest }, 'good'],
+    [{ path: sealed, sizeBytes: 601, digest }, 'damaged'],
+    [{ path: sealed, sizeBytes: 599 }, 'damaged'],
+    [{ path: sealed, sizeBytes: 600, digest: '00000000' }, 'damaged'],
+    [{ path: unsealed, sizeBytes: 256 }, 'good'],
+    [{ path: unsealed, sizeBytes: 255 }, 'damaged'],
+  ] as const)
+    assert.equal(catalog([file])[0]!.backups[0]!.mark, mark, JSON.stringify(file));
+});
+
+test('names without a source join a series only if exactly one job has taken over from them', () => {
+  for (const [sources, expected] of [
+    ['- - a a', [4]],
+    ['- - a b', [2, 1, 1]],
+    ['- a - a', [2, 2]],
+    ['a - -', [1, 2]],
+  ] as const) {
+    const files = sources
+      .split(' ')
+      .map((source, timeMs) => ({ path: backupName({ source, timeMs }).replace('---r', '-r') }));
+    assert.deepEqual(
+      catalog(files).map(({ backups }) => backups.length),
+      expected,
+      sources,
+    );
+  }
 });

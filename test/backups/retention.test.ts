@@ -153,3 +153,52 @@ test('lets neither a cut file nor a stub displace a backup', () => {
   const reasons = planRetention(catalog(files)[0]!, { keep: 2 }, 'all');
   assert.deepEqual([...reasons.values()], [['last'], [], ['last'], ['newest', 'last']]);
 });
+
+test('takes a job for overdue only after one and a half of its longer last period', () => {
+  const countExpired = (...hours: number[]): number => {
+    const backups = hours.map((hour) => ({ timeMs: hour * 3_600_000, clusterId: hour > 25 ? 2n : 1n }));
+    return listExpired(reasonsOf(backups, { keep: 2 })).length;
+  };
+  assert.deepEqual([countExpired(0, 24, 25, 30, 61), countExpired(0, 24, 25, 30, 62)], [0, 2]);
+});
+
+test('lets no worse mark displace a better one', () => {
+  for (const [better, worse] of [
+    ['good', 'unencrypted'],
+    ['unencrypted', 'incomplete'],
+    ['incomplete', 'unchecked'],
+  ] as const) {
+    const backups = [better, better, worse, worse].map((mark, timeMs) => ({ mark, timeMs }));
+    const reasons = reasonsOf(backups, { keep: 2 }, { scope: 'all' });
+    assert.ok(
+      reasons.every((own) => own.split(' ').includes('last')),
+      `${worse}: ${reasons.join()}`,
+    );
+  }
+});
+
+test('keeps the last good backup of an earlier cluster id, or else its last usable one', () => {
+  for (const [start, expected] of [
+    ['A1/8 A2/8 A3/8?', 1],
+    ['A1/8? A2/8? A3/8!', 1],
+    ['A1/8! A2/8! A3/8?', 2],
+  ] as const) {
+    const reasons = reasonsOf(parseHistory(`${start} B4/8 B5/8 B6/8`), { keep: 2 });
+    assert.equal(
+      reasons.findIndex((own) => own.includes('last-of-cluster')),
+      expected,
+      start,
+    );
+  }
+});
+
+test('keeps the newest bundle of each set of rules, and the first backup of each id in a period', () => {
+  const bundles = ['n1', 'n1', 'd7', 'd7'].map((rules, timeMs) => ({
+    rules,
+    timeMs,
+    extension: '.tar.gz.age' as const,
+  }));
+  assert.deepEqual(listExpired(reasonsOf(bundles, { keep: 1 }, { scope: 'all' })), [0, 2]);
+  const history = parseHistory('A1/8 A2/8 A3/8 B4/8 B5/8 B6/8');
+  assert.deepEqual(listExpired(reasonsOf(history, { keepMonthly: 1 })), [1, 4]);
+});

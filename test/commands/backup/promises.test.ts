@@ -499,3 +499,11 @@ test('removes the leftovers of its own killed jobs after a day', async (t) => {
   const { output: path } = await run(source, folder);
   assert.deepEqual(readdirSync(folder), [...hidden.slice(1), basename(path)].sort());
 });
+
+test('writes no backup to a folder that was meant as something else', async (t) => {
+  const [{ endpoint }, directory] = [await startBackupSource(t), scratch(t)];
+  for (const words of [['list'], [''], ['remote:backups'], ['b', '--sse=AES256']]) {
+    const { exitCode } = await runCommand(['backup', ...words, '--endpoints', endpoint], { directory });
+    assert.deepEqual([exitCode, readdirSync(directory)], [2, []], words.join());
+  }
+});

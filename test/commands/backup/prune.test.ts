@@ -8,7 +8,7 @@ import { backupPrune } from '../../../src/index.ts';
 import { backupName, FILLER } from '../../support/backup-names.ts';
 import { runCommand } from '../../support/command.ts';
 import { writeFiles } from '../../support/layouts.ts';
-import { S3Stub } from '../../support/s3-stub.ts';
+import { S3Stub, sendError } from '../../support/s3-stub.ts';
 import { scratch } from '../../support/scratch.ts';
 
 const ofDay = (day: number, over: Partial<BackupName> = {}): string =>
@@ -75,4 +75,11 @@ test('prunes a bucket', async (t) => {
     [...stub.objects.keys()].map((key) => basename(key)),
     MIXED.slice(4),
   );
+});
+
+test('fails if a backup cannot be removed', async (t) => {
+  const stub = await S3Stub.start(t);
+  for (const name of MIXED) stub.objects.set(name, FILLER);
+  stub.intercept = ({ method }, response) => method === 'DELETE' && sendError(response, 403, 'AccessDenied');
+  await assert.rejects(backupPrune('s3://bucket/', { keep: 1, yes: true }), /0 of 4 backups are removed/);
 });
