@@ -45,6 +45,7 @@ import {
   Folder,
   PAGE,
   SEGMENT,
+  zeroing,
 } from '../../support/promises.ts';
 
 const BACKUP = fixture('snap/snap-3.6.db');
@@ -416,6 +417,13 @@ test('a dry run fails if the input changes after it was checked', async (t) => {
 failureTests('edit', [
   changingFailure(`backup.db ${DISARM}`, 'backup.db'),
   ...[DATABASE, SEGMENT].map((file) => changingFailure(`data ${DISARM}`, file)),
+  {
+    when: 'a member with a lost page, also with --accept-loss',
+    line: `data ${DISARM} --accept-loss`,
+    exitCode: 3,
+    code: 'bolt.',
+    prepare: (folder) => folder.change(DATABASE, zeroing(2, 14)),
+  },
   {
     when: 'the input as its output',
     line: 'backup.db --disarm -o backup.db',

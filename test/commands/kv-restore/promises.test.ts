@@ -429,3 +429,12 @@ test('takes leases from the record only for an unfinished run of the same restor
   record.finish();
   assert.deepEqual(readLeases(), []);
 });
+
+test('guards each key of a later batch with its own revision, up to exactly that of the preview', async () => {
+  const pairs = Object.fromEntries(Array.from({ length: 34 }, (_, i) => [`k${i + 10}`, 'backup']));
+  const keys = new Keys(pairs);
+  const previewRev = await keys.set('k42', 'reviewed');
+  await keys.set('k43', 'later');
+  assert.deepEqual(missesOf(await keys.restore({ if: 'unchanged', previewRev })), ['k43 conflict']);
+  assert.deepEqual(await keys.live(), { ...pairs, k43: 'later' });
+});

@@ -186,6 +186,8 @@ describe('a bump from an old data directory', () => {
       ['the last that fits', { ...known, stoppedRevisions: [2 ** 31 - 1e8 - 1] }, 2 ** 31 - 1],
       ['the first that does not', { ...known, stoppedRevisions: [2 ** 31 - 1e8] }, clock],
       ['a receipt above the clock', { ...known, stoppedRevisions: [clock + 5] }, clock + 5 + 1e9],
+      ['a receipt behind the backup', { ...known, stoppedRevisions: [30, 2] }, clock],
+      ['a receipt at the backup', { ...known, stoppedRevisions: [3, 5000] }, 5000 + 1e8],
       ['a receipt without a revision', { ...known, stoppedRevisions: [30, undefined] }, clock],
       ['receipts without old data', { ...inputsOf(3), stoppedRevisions: [30] }, clock],
       ['a wiped member', inputsOf(1, [dir, wiped]), clock],

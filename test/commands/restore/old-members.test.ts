@@ -8,7 +8,7 @@ import { plainContext } from '../../../src/context.ts';
 import type { RestoreRequest } from '../../../src/commands/restore/request.ts';
 import type { RestoreResult } from '../../../src/commands/restore/result.ts';
 import { restoreSnapshot } from '../../../src/commands/restore/restore.ts';
-import { isBehind } from '../../../src/commands/restore/old-members.ts';
+import { isBehind, listLeftOut } from '../../../src/commands/restore/old-members.ts';
 import { filesIn } from '../../check/directories.ts';
 import { MEMBER } from '../../store/database-builder.ts';
 import { hastyDisk } from '../../support/faulty-disk.ts';
@@ -116,4 +116,18 @@ test('proposes the members of both the backup and a directory that knows nothing
       },
     );
   }
+});
+
+test('leaves out each old member that has run, and of which the new cluster has no URL', () => {
+  const member = (id: number, name = `m${id}`): Member => ({
+    id: BigInt(id),
+    name,
+    peerUrls: [`http://h${id}:2380`, `http://h${id}:2381`],
+    isLearner: false,
+    clientUrls: name ? [`http://h${id}:2379`] : [],
+  });
+  const members = [...[1, 2, 3, 4].map((id) => member(id)), member(5, '')];
+  const old = { path: 'old', members, rows: members, removedMembers: [], lastIndex: 9 };
+  const replaced = [1n, 2n].map((memberId) => ({ ...old, memberId }));
+  assert.deepEqual(listLeftOut(replaced, [member(9), { peerUrls: ['http://h3:2381'] }]), [member(4)]);
 });

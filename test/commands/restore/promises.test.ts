@@ -347,6 +347,19 @@ test('restore keeps exactly the live records of a member whose history it leaves
   assert.deepEqual(Object.keys(folder.buckets(RESULT)['key']!).map(toRevision), [2, 43, 144]);
 });
 
+test('restore keeps each live record of a transaction when it leaves out the history', async (t) => {
+  const [folder, member] = [new Folder(t), await SimulatedMember.start(t)];
+  const success = ['a', 'b', 'c'].map((key) => ({ requestPut: putRequest(key).put }));
+  const versions = Array.from({ length: 40 }, (_, i) => putRequest('c', `v${i}`));
+  member.apply({ txn: { success } }, ...versions);
+  folder.write('backup.db', sealed(await member.commit()));
+  for (const [at, input] of [await member.directory(), 'backup.db'].entries()) {
+    await folder.run(`restore ${input} --data-dir out${at} --bump-revision 100 --mark-compacted`);
+    const { key } = folder.buckets(`out${at}/member/snap/db`);
+    assert.deepEqual(Object.keys(key!).map(toRevision), [2, 2, 42, 142], input);
+  }
+});
+
 test('restore unpacks included files privately, and not over earlier ones', async (t) => {
   const folder = new Folder(t);
   const key = 'included-files/host/ca.key';
@@ -484,6 +497,18 @@ failureTests('restore', [
   {
     when: 'a WAL directory around the target',
     line: 'backup.db --data-dir wal/out --wal-dir wal',
+    exitCode: 2,
+    code: 'usage',
+  },
+  {
+    when: 'a bump by number beside an old directory',
+    line: `${ALONE} --old-data-dir data --bump-revision 5 --mark-compacted`,
+    exitCode: 2,
+    code: 'usage',
+  },
+  {
+    when: 'a member whose name leads out of the folder',
+    line: 'backup.db --all-members out --initial-cluster ../a=http://127.0.0.1:41101',
     exitCode: 2,
     code: 'usage',
   },
