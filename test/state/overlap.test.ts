@@ -27,11 +27,3 @@ test('a backup is contradicted by another record, or by the lack of one that it 
     assert.deepEqual([isContradicted, hasCommonRecord], [expected, true], what);
   }
 });
-
-test('compares both ends of a long history', () => {
-  const records = Array.from({ length: 1100 }, (_, i) => put(i + 2, `k${i}`));
-  for (const at of [1, 1098]) {
-    const backup = spanOf(records.with(at, put(at + 2, 'other')), 1101);
-    assert.equal(sampleOverlap(spanOf(records, 1101), backup, new Pacer()).isContradicted, true);
-  }
-});

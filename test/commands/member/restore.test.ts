@@ -86,6 +86,21 @@ test('writes a backup before it stops etcd, keeps the old data, and prints the j
   actions.stop = () => assert.fail('a second run must not restore again');
   await h1.run(`restore ${backup} ${receipts} --yes`);
   assert.deepEqual(treeOf(h1.dataDir), restored);
+
+  // Once etcd has run, only the same backup with the same receipts is a second run.
+  const isSecondRun = async (words: string): Promise<boolean> =>
+    (await h1.run(`restore ${words} --dry-run --json`)).stdout.includes('has restored the member before');
+  const other = join(backup, '../other.db');
+  copyFileSync(backup, other);
+  const { status } = readState('kubeadm-healthy');
+  editFacts(t, (facts) => {
+    delete facts.host.stop;
+    Object.assign(facts, { isRunning: true, status });
+  });
+  const first = receipts.split(' ', 2).join(' ');
+  assert.equal(await isSecondRun(`${backup} ${receipts}`), true);
+  for (const words of [`${other} ${receipts}`, `${backup} ${first} --gone h3`])
+    assert.equal(await isSecondRun(words), false, words);
 });
 
 test('verify and recover name it on the host of a member, and doctor keeps the joins', async (t) => {
@@ -214,14 +229,6 @@ const DOUBTS: ReadonlyArray<[when: string, reason: RegExp, prepare: (site: Site)
     },
   ],
   [
-    'a WAL that ends before its database',
-    /h3 may have later writes/,
-    async ({ h3, m3 }) => {
-      m3.apply(put('acknowledged'));
-      await h3.setData(m3, { lastIndex: m3.lastIndex - 1 });
-    },
-  ],
-  [
     'a lost WAL',
     /h3 may have later writes/,
     async ({ h3 }) => rmSync(join(h3.dataDir, 'member/wal'), { recursive: true }),
@@ -314,25 +321,6 @@ test('a join refuses the receipt of another host, and data that has changed sinc
   await h3.setData(m3);
   const { exitCode, stderr } = await join(own);
   assert.deepEqual([exitCode, /changed since the receipt/.test(stderr), events], [4, true, []]);
-});
-
-test('takes neither other receipts nor another backup for a second run', async (t) => {
-  const { h1, backup, stopOthers } = await setUp(t);
-  const receipts = await stopOthers();
-  await h1.run(`restore ${backup} ${receipts} --yes`);
-  const isSecondRun = async (words: string): Promise<boolean> =>
-    (await h1.run(`restore ${words} --dry-run --json`)).stdout.includes('has restored the member before');
-  const other = join(backup, '../other.db');
-  copyFileSync(backup, other);
-  const { status } = readState('kubeadm-healthy');
-  editFacts(t, (facts) => {
-    delete facts.host.stop;
-    Object.assign(facts, { isRunning: true, status });
-  });
-  const first = receipts.split(' ', 2).join(' ');
-  assert.equal(await isSecondRun(`${backup} ${receipts}`), true);
-  for (const words of [`${other} ${receipts}`, `${backup} ${first} --gone h3`])
-    assert.equal(await isSecondRun(words), false, words);
 });
 
 test('a rescue compares the receipts again with the data after its stop', async (t) => {

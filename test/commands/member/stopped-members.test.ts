@@ -1,6 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { WritePlace } from '../../../src/check/last-write.ts';
+import { Pacer } from '../../../src/base/work/pacer.ts';
+import { findLastWrite, type WritePlace } from '../../../src/check/last-write.ts';
+import { examineWal } from '../../../src/check/later-writes.ts';
 import type { OldCluster } from '../../../src/commands/member/old-data.ts';
 import { encodeReceipt, type Receipt, tagOfId, tagOfUrl } from '../../../src/commands/member/receipt.ts';
 import {
@@ -14,6 +16,7 @@ import {
 import type { SourceRecord } from '../../../src/datadir/source-record.ts';
 import type { Member } from '../../../src/format/proto/member-json.ts';
 import type { DoctorFacts, PeerFacts } from '../../../src/host/doctor/facts.ts';
+import { SimulatedMember, walPath } from '../../support/simulated-member.ts';
 
 const MINUTE_MS = 60_000;
 const urlOf = (number: number): string => `http://h${number}:2380`;
@@ -140,6 +143,14 @@ test('a receipt is kept only if its data is absent, or whole and of this history
     rows.map(([receipt, source]) => placeReceipt(receipt, { ...SOURCE, ...source }, undefined)),
     rows.map(([, , place]) => place),
   );
+});
+
+test('damaged data may have later writes, although the source holds its last known one', async (t) => {
+  const member = await SimulatedMember.start(t);
+  const { wal } = (await examineWal(walPath(await member.directory()), new Pacer()))!;
+  const place = (data: Receipt['data']): WritePlace =>
+    placeReceipt(receiptOf(2, { data, lastWrite: findLastWrite(wal, 0) }), SOURCE, wal);
+  assert.deepEqual([place('whole'), place('damaged')], ['kept', 'unknown']);
 });
 
 test('a rescue names the member that is furthest ahead, by term and then by index', () => {
