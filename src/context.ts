@@ -1,6 +1,7 @@
 /** The environment of an operation: logger, disk, keys, cancellation and progress. All else is passed as options. */
 import { type Disk, realDisk } from './base/fs/disk.ts';
 import { DisplayNames } from './base/text/display-names.ts';
+import { render } from './base/text/render.ts';
 import type { ShellText } from './base/text/shell.ts';
 import type { ProgressSink } from './base/work/pacer.ts';
 import type { ToolError } from './errors.ts';
@@ -69,16 +70,16 @@ export function plainContext(over: Partial<Context> = {}): Context {
   return { log, disk: realDisk(), names: new DisplayNames(), environment: {}, ...over };
 }
 
-/** Returns a context whose log, progress labels and notices use display names. */
-export function withDisplayNames(context: Context): Context {
-  const { log, progress, notice, names } = context;
+/** Returns a context that renders its log, its progress labels and its notices. */
+export function renderingContext(context: Context): Context {
+  const { log, progress, notice } = context;
   const at = (level: keyof Log) => (fields: object, message: string) =>
-    log[level](names.withDisplayPaths(fields), names.withDisplayPaths(message));
+    log[level](render(fields, context), render(message, context));
   return {
     ...context,
     log: { debug: at('debug'), info: at('info'), warn: at('warn') },
-    ...(progress && { progress: (label, options) => progress(names.withDisplayPaths(label), options) }),
-    ...(notice && { notice: names.withDisplayPaths(notice) }),
+    ...(progress && { progress: (label, options) => progress(render(label, context), options) }),
+    ...(notice && { notice: (line, kind) => notice(render(line, context), kind) }),
   };
 }
 

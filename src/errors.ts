@@ -376,8 +376,6 @@ export class ToolError extends Error {
   readonly code: ErrorCode;
   readonly where?: Where;
   readonly hint?: string;
-  /** The commands in `hint`, each with its words. */
-  readonly steps?: ReadonlyArray<{ text: string; command: string }>;
   readonly affects?: Affected;
   readonly upstream?: string;
 
@@ -386,17 +384,11 @@ export class ToolError extends Error {
     this.name = new.target.name;
     this.code = code;
     if (options.where) this.where = options.where;
-    setHint(this, options.hint);
+    const steps = toSteps(options.hint);
+    withSteps(Object.assign(this, hinted(steps)), steps);
     if (options.affects) this.affects = options.affects;
     if (options.upstream) this.upstream = options.upstream;
   }
-}
-
-/** Sets the hint of an error, with the fields that are rendered from it. */
-export function setHint(error: ToolError, hint: Hint | undefined): void {
-  const all = toSteps(hint);
-  const steps = all.flatMap(({ text, commands }) => commands.map((command) => ({ text, command })));
-  Object.assign(withSteps(error, all), hinted(all), steps.length > 0 && { steps });
 }
 
 /** The data violates its format. */

@@ -1,11 +1,13 @@
 /**
  * The contract for bad inputs. A missing, foreign, truncated or damaged input fails every command with the same code
  * and the same sentence, whichever reader has met it first. An operation throws the error of its reader as it is. This
- * file builds the final error once, from the record that `openInput` has made: its cause, class, hints and display names.
+ * file builds the final error once, from the record that `openInput` has made: its cause, class and hints.
  */
 import { existsSync } from 'node:fs';
 import { relative, sep } from 'node:path';
 import { isFile, isThere } from '../base/fs/directory.ts';
+import type { DisplayNames } from '../base/text/display-names.ts';
+import { render } from '../base/text/render.ts';
 import { Pacer } from '../base/work/pacer.ts';
 import { affectedBy, CorruptError, type ErrorCode, ToolError } from '../errors.ts';
 import { kindOfPath, MEMBER_DIRECTORY, SNAP_DIRECTORY } from '../format/datadir.ts';
@@ -39,23 +41,25 @@ const explained = new WeakSet<ToolError>();
 /** Returns a command's own hints for damage. It receives the general ones, without the suggestion of `verify`. */
 export type Adviser = (hints: Step[]) => Hint;
 
-/** Returns the error that all commands give for the input that has failed, with display names. */
-export async function explainInputError(
-  thrown: unknown,
+/** Returns the error that all commands give for the input that has failed. */
+export async function blameInput(
+  error: unknown,
   inputs: readonly InputRecord[],
   { names, signal }: Pick<Context, 'names' | 'signal'>,
   advise?: Adviser,
 ): Promise<unknown> {
-  if (thrown instanceof ToolError && explained.has(thrown)) return thrown;
-  const error = names.withDisplayPaths(thrown);
-  if (!(error instanceof ToolError)) return error;
+  if (!(error instanceof ToolError) || explained.has(error)) return error;
   const isAboutInput = error instanceof CorruptError || UNRECOGNISED.includes(error.code);
   if (!isAboutInput) return error;
-  const input = findFailedInput(error, inputs);
-  const found = input && (input.cause ?? (await findLocalCause(error, input.path, signal)));
-  const cause = found && explains(found, error) ? names.withDisplayPaths(found) : undefined;
-  const fault = cause && !isSameDamage(cause, error) ? cause : error;
-  const isDamage = fault instanceof CorruptError || isFailedWrite(fault);
+  // The temporary files are gone, so the inputs are searched under their own names.
+  const nameFile = ({ where }: ToolError): string | undefined => where?.file && names.nameOf(where.file);
+  const file = nameFile(error);
+  const input = findFailedInput(file, inputs);
+  const found =
+    input && (input.cause ?? (await findLocalCause({ code: error.code, file }, input.path, signal)));
+  const cause = found && explains(found, error) ? found : undefined;
+  const fault = cause && !isSameDamage(cause, error, names) ? cause : error;
+  const isDamage = fault instanceof CorruptError || isFailedWrite(fault.code, nameFile(fault));
   const isComplete = error instanceof CorruptError ? error.hint !== undefined && !advise : !isDamage;
   if (fault === error && isComplete) return error;
 
@@ -81,20 +85,20 @@ function listHints(fault: ToolError, error: ToolError, fallback: ShellText | und
   return hasBoth ? [...hintSteps(fault), ...orFallback(error)] : orFallback(fault);
 }
 
-function isSameDamage(cause: ToolError, error: ToolError): boolean {
+function isSameDamage(cause: ToolError, error: ToolError, names: DisplayNames): boolean {
   const areDamage = cause instanceof CorruptError && error instanceof CorruptError;
-  return areDamage && cause.code === error.code && cause.message === error.message;
+  const isSameText = render(cause.message, { names }) === render(error.message, { names });
+  return areDamage && cause.code === error.code && isSameText;
 }
 
 /** Returns whether the file is empty, or lacks the SHA-256 that its name promises. `verify` calls both damage. */
-function isFailedWrite({ code, where }: ToolError): boolean {
-  return code === 'kind.empty' || (code === 'backup.digest-missing' && isNamedAsBackup(where?.file ?? ''));
+function isFailedWrite(code: ErrorCode, file = ''): boolean {
+  return code === 'kind.empty' || (code === 'backup.digest-missing' && isNamedAsBackup(file));
 }
 
 /** Returns the input in which the error lies. An error without a file lies in the only input. */
-function findFailedInput({ where }: ToolError, records: readonly InputRecord[]): InputRecord | undefined {
+function findFailedInput(file: string | undefined, records: readonly InputRecord[]): InputRecord | undefined {
   const inputs = records.filter(({ path, wasThere }) => !wasThere || existsSync(path));
-  const file = where?.file;
   if (file === undefined) return inputs.length === 1 ? inputs[0] : undefined;
   const holdsFile = (path: string | undefined): boolean =>
     path !== undefined && firstNameBelow(path, file) !== '..';
@@ -106,28 +110,24 @@ const firstNameBelow = (directory: string, path: string): string => relative(dir
 
 /** Returns the fault of a local path that is not an archive, or of the file below it that the error names. */
 async function findLocalCause(
-  error: ToolError,
+  { code, file }: { code: ErrorCode; file: string | undefined },
   operand: string,
   signal: AbortSignal | undefined,
 ): Promise<ToolError | undefined> {
-  const { where } = error;
-  const path = where?.file !== undefined && isFile(where.file) ? where.file : toLocalPath(operand);
+  const path = file !== undefined && isFile(file) ? file : toLocalPath(operand);
   if (path === undefined || splitArchivePath(path)) return undefined;
   if (isFile(path)) {
     // The reader of a raft snapshot or a segment knows more than one of databases.
-    if (/\.(?:snap|wal)$/.test(path) && error.code !== 'bolt.meta.none') return undefined;
+    if (/\.(?:snap|wal)$/.test(path) && code !== 'bolt.meta.none') return undefined;
     const isOfMember = path !== operand && kindOfPath(path) !== 'foreign';
     return await findFileCause({ path, isUnpacked: false, isOfMember }, new Pacer({ signal }));
   }
   // Another missing path below the directory, such as that of an output, says nothing about the input.
-  if (
-    where?.file !== undefined &&
-    !['', MEMBER_DIRECTORY, SNAP_DIRECTORY].includes(firstNameBelow(operand, where.file))
-  )
+  if (file !== undefined && !['', MEMBER_DIRECTORY, SNAP_DIRECTORY].includes(firstNameBelow(operand, file)))
     return undefined;
   try {
     const { database } = recognise(path);
-    const isAboutDatabase = [operand, database].includes(where?.file ?? operand);
+    const isAboutDatabase = [operand, database].includes(file ?? operand);
     return isAboutDatabase && !isThere(database) ? lostDatabase(database) : undefined;
   } catch (cause) {
     if (cause instanceof ToolError) return cause;

@@ -43,17 +43,15 @@ export async function verifySnapshot(
   const onFinding: LayerFindingSink = (finding) => options.onFinding?.(path, finding);
   try {
     using input = await openInput(path, options, context);
-    const checked = await input.withDisplayPaths(
-      verifyOpened(input, {
-        ...options,
-        ...(await loadIncludedKeys(input, options)),
-        onFinding: (_name, finding) => onFinding(finding),
-      }),
-    );
+    const checked = await verifyOpened(input, {
+      ...options,
+      ...(await loadIncludedKeys(input, options)),
+      onFinding: (_name, finding) => onFinding(finding),
+    });
     if (isWalOnly(options)) return { ...withRecoverCommand(checked, options), path };
     const report = { ...withRepairAdvice(checked, input, options.walDir), path };
     const isSound = worstOutcome([report]) === 'good';
-    const cluster = await input.withDisplayPaths(options.compare?.(input, { isSound }));
+    const cluster = await options.compare?.(input, { isSound });
     if (cluster?.isSame !== false) return { ...report, ...(cluster && { cluster }) };
     const next = { step: { kind: input.isFile ? 'other-cluster' : 'replace-member' } } as const;
     return { ...report, cluster, next, verdict: isSound ? 'FOREIGN' : report.verdict };
@@ -81,9 +79,7 @@ export function isWholeWal(path: string, { layers, isQuick }: VerifySnapshotOpti
 
 /** Like `verifySnapshot`, for an input that is already open. */
 export function verifyOpened(input: OpenedInput, options: VerifySnapshotOptions = {}): Promise<VerifyReport> {
-  const onFinding = input.withDisplayPaths<LayerFindingSink>((finding) =>
-    options.onFinding?.(input.name, finding),
-  );
+  const onFinding: LayerFindingSink = (finding) => options.onFinding?.(input.name, finding);
   const checking = isWalOnly(options)
     ? checkWalOnly(input, options, onFinding)
     : check(input, options, onFinding);

@@ -1,8 +1,10 @@
 /** Runs the program once: reads the command line, runs the command, reports errors and returns the exit code. */
 import { existsSync } from 'node:fs';
 import { trustForReading } from '../base/fs/resolution.ts';
-import { sh } from '../base/text/shell.ts';
-import { UsageError } from '../errors.ts';
+import { DisplayNames } from '../base/text/display-names.ts';
+import { render } from '../base/text/render.ts';
+import type { ShellText } from '../base/text/shell.ts';
+import { ToolError, UsageError } from '../errors.ts';
 import { assertNotSecretKey } from '../input/identities.ts';
 import { isS3Url, parseS3Url } from '../input/s3/url.ts';
 import { toLocalPath, findStreamSource } from '../input/sources.ts';
@@ -17,9 +19,9 @@ import {
   toExitCode,
 } from '../ui/exit.ts';
 import { flagText, flagValues } from '../ui/flags.ts';
+import { identityFlags, readInputAccess } from '../ui/input-access.ts';
 import type { NamedOutput } from '../ui/output-names.ts';
 import { endOutput, writeError, writeOut } from '../ui/output.ts';
-import { setInputFlags } from '../ui/print/text.ts';
 import { GLOBAL_FLAGS } from '../ui/shared-flags.ts';
 import { withOneSpelling } from './spellings.ts';
 import { chooseStyle, COMPAT_VARIABLE, isNamedEtcdctl, type Style, createStyle } from '../ui/style.ts';
@@ -28,6 +30,7 @@ import { chooseStyle, COMPAT_VARIABLE, isNamedEtcdctl, type Style, createStyle }
 export async function run(invocation: Invocation): Promise<number> {
   let style = createStyle(undefined);
   let line: CommandLine | undefined;
+  const names = new DisplayNames();
   try {
     const { argv, programPath, environment } = invocation;
     const surroundings = { programPath, variable: environment[COMPAT_VARIABLE] };
@@ -50,17 +53,25 @@ export async function run(invocation: Invocation): Promise<number> {
     if (style.compat && line.command?.operands.upstream === 'ignore' && line.given.has('data-dir'))
       line = { ...line, operands: [] };
     line = withOneSpelling(line);
-    return await runCommand(line, style, environment);
+    return await runCommand(line, { style, environment, names });
   } catch (caught) {
     const thrown = unwrapSuppressed(caught);
-    const error = line && !style.compat ? await reportFailure(thrown, line) : thrown;
+    const native = style.compat ? undefined : line;
+    const advised =
+      native && thrown instanceof ToolError
+        ? await (await import('./line-hints.ts')).offerOtherLine(thrown, native)
+        : thrown;
+    const error = render(advised, { names, inputFlags: line && listInputFlags(line) });
+    if (native) await reportAsJson(error, native);
     writeError(describeError(error, style, { isVerbose: line?.given.get('log-level') === 'debug' }));
     if (!style.compat) suggestHelp(error, line);
     if (style.compat && line) await repeatAsCobra(error, line, style);
     return chooseExitCode(classifyError(error), style, { command: line?.command, error });
-  } finally {
-    setInputFlags(sh``);
   }
+}
+
+function listInputFlags({ flags }: CommandLine): ShellText {
+  return identityFlags(flags.filter(({ name }) => name === 'identity').map(({ value }) => value));
 }
 
 /** Passes the command line to `ctl`, without the word that selected it. */
@@ -72,8 +83,7 @@ async function runAsCtl(invocation: Invocation, program: 'etcdctl' | 'etcdkit ct
 
 async function runCommand(
   line: CommandLine,
-  style: Style,
-  environment: Invocation['environment'],
+  { style, environment, names }: Pick<CommandCall, 'style' | 'environment'> & { names: DisplayNames },
 ): Promise<number> {
   // For an unknown subcommand, etcdutl prints the help of the parent command instead of an error.
   const isUnknownVerb = line.problem?.code === 'usage.command' && line.path.length > 0;
@@ -94,9 +104,11 @@ async function runCommand(
     operands: line.operands,
     flags,
     given: line.given,
+    line,
+    inputFlags: listInputFlags(line),
     environment,
     style,
-    context: () => (context ??= openContext(command, call)),
+    context: () => (context ??= openContext(command, call, names)),
   };
   const start = async (): Promise<Ending | void> => {
     const [operand] = line.operands;
@@ -146,14 +158,17 @@ function chooseExitCode(
   return command?.isComparison ? COMPARISON_EXIT_CODES[ending] : toExitCode(ending, style, error);
 }
 
-async function openContext(command: Command, call: CommandCall): ReturnType<CommandCall['context']> {
+async function openContext(
+  command: Command,
+  call: CommandCall,
+  names: DisplayNames,
+): ReturnType<CommandCall['context']> {
   const { makeContext } = await import('../ui/process-context.ts');
-  const { readInputAccess } = await import('../ui/input-access.ts');
   const access = readInputAccess(call);
-  setInputFlags(access.inputFlags ?? sh``);
   return {
     ...makeContext({ ...call, caller: command.name.replace(' ', '/') }),
     ...access,
+    names,
     environment: call.environment,
     inputs: new Map(),
   };
@@ -217,16 +232,13 @@ function checkRequired(command: Command, line: CommandLine): void {
   });
 }
 
-/** Returns the error to describe, after it has printed its JSON. */
-async function reportFailure(thrown: unknown, line: CommandLine): Promise<unknown> {
-  const { explainFailure, writeJsonFailure } = await import('./failure.ts');
-  const error = await explainFailure(thrown, line);
+async function reportAsJson(error: unknown, line: CommandLine): Promise<void> {
+  const { writeJsonFailure } = await import('./failure.ts');
   try {
     await writeJsonFailure(error, line);
   } catch {
     // stdout is not writable, and stderr still receives the error.
   }
-  return error;
 }
 
 function suggestHelp(error: unknown, line: CommandLine | undefined): void {

@@ -3,9 +3,8 @@
  * LevelDB is copied to a bbolt file. All of these go into a temporary directory that the
  * returned `OpenedInput` owns. For a plain file, only the first bytes are read.
  *
- * Lower layers work with the real paths in the temporary directory. Their results, findings and log lines pass through
- * `withDisplayPaths` or `context`, which replace those paths with the path that the user gave. Each input is recorded in
- * the context, and `check/input-error.ts` builds the error of a failed call from that record.
+ * Lower layers work with the real paths in the temporary directory. `context.names` has the path that the user gave for each,
+ * for `render`. Each input is recorded in the context, and `check/input-error.ts` builds the error of a failed call from that record.
  */
 import { existsSync } from 'node:fs';
 import { isAbsolute, join, relative, sep } from 'node:path';
@@ -278,8 +277,8 @@ export class OpenedInput implements Disposable {
     this.walDir = walDir !== undefined && this.isUnpacked ? this.#unpacked(walDir) : walDir;
     this.databaseCopy = copy?.file;
     this.level = copy?.check;
-    this.ownDamage = this.withDisplayPaths([...damage, ...(copy?.rowDamage ?? [])]);
-    this.damage = [...this.ownDamage, ...this.withDisplayPaths(copy?.damage ?? [])];
+    this.ownDamage = [...damage, ...(copy?.rowDamage ?? [])];
+    this.damage = [...this.ownDamage, ...(copy?.damage ?? [])];
   }
 
   /** Paths of the database and the member's directories. Throws `io.` errors and `kind.unknown`. */
@@ -333,11 +332,6 @@ export class OpenedInput implements Disposable {
   /** Throws `CorruptError` if the archive or the LevelDB is damaged. */
   assertSound(): void {
     assertSound(this.damage, this.name);
-  }
-
-  /** Replaces temporary paths with the path that the user gave. See {@link DisplayNames.withDisplayPaths}. */
-  withDisplayPaths<T>(value: T): T {
-    return this.#scratch ? this.#scratch.names.withDisplayPaths(value) : value;
   }
 
   [Symbol.dispose](): void {

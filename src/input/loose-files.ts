@@ -10,18 +10,17 @@ import { hasTrailer } from '../format/backup/trailer.ts';
 import { parseSnapName } from '../format/snap/file.ts';
 import { parseSegmentName } from '../format/wal/name.ts';
 import { splitArchivePath } from './archive.ts';
-import { DisplayNames } from '../base/text/display-names.ts';
+import type { DisplayNames } from '../base/text/display-names.ts';
 import { findStreamSource } from './sources.ts';
 
 export interface LinkedMember {
   /** The data directory. */
   path: string;
-  names: DisplayNames;
   remove(): void;
 }
 
 /** Links the files. Throws `usage.arguments` unless exactly one is a database and the rest are WAL or snap files. */
-export function linkLooseFiles(paths: readonly string[]): LinkedMember {
+export function linkLooseFiles(paths: readonly string[], names: DisplayNames): LinkedMember {
   const places = new Map<string, string>();
   for (const path of paths) {
     const stream = findStreamSource(path);
@@ -48,10 +47,9 @@ export function linkLooseFiles(paths: readonly string[]): LinkedMember {
     remove();
     throw ioError(error, { operation: 'link', path: target });
   }
-  const names = new DisplayNames();
   for (const [place, path] of places) names.add(join(target, place), path);
   names.add(target, '.');
-  return { path: target, names, remove };
+  return { path: target, remove };
 }
 
 const DATABASE = join('member', 'snap', 'db');

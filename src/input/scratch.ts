@@ -1,12 +1,13 @@
 /** Turns one input into plain local files, in a temporary directory that belongs to it. */
 import { join, relative } from 'node:path';
 import { isDirectory } from '../base/fs/directory.ts';
+import { render } from '../base/text/render.ts';
 import { humanizeBytes } from '../base/text/humanize.ts';
 import { type Finding, ToolError } from '../errors.ts';
 import type { ArchiveLimits } from '../format/archive/archive.ts';
 import { findLevelDatabase } from '../datadir/locate.ts';
 import { splitArchivePath, type PackedPath } from './archive.ts';
-import { type Context, withDisplayNames } from '../context.ts';
+import type { Context } from '../context.ts';
 import { type Folder, readFolder } from './folder.ts';
 import { assertNotGardenerFolder } from './gardener.ts';
 import type { LevelCopy } from './level.ts';
@@ -47,7 +48,7 @@ export class Scratch implements Disposable {
     this.name = name;
     this.path = name;
     this.names = context.names;
-    this.context = withDisplayNames(context);
+    this.context = context;
     this.#directory = new ScratchDirectory(name);
   }
 
@@ -71,7 +72,7 @@ export class Scratch implements Disposable {
       await this.#copyLevel();
     } catch (error) {
       this[Symbol.dispose]();
-      const shown = this.names.withDisplayPaths(error);
+      const shown = render(error, { names: this.names });
       throw this.#directory.concerns(shown) ? this.#directory.explain(shown) : shown;
     }
   }

@@ -1,7 +1,6 @@
 /** Writes a backup to a staged file, and verifies it in full before its commit. */
 import { dirname } from 'node:path';
 import { freeSpace, type StagedFile } from '../base/fs/staging.ts';
-import { withFinalNames } from '../base/fs/temporary-name.ts';
 import { startSha256 } from '../base/hash/sha256.ts';
 import { humanizeBytes } from '../base/text/humanize.ts';
 import { Pacer } from '../base/work/pacer.ts';
@@ -92,14 +91,10 @@ export async function assertBackupUndamaged(
     signal,
     progress: progress?.('verifying the backup'),
   });
-  if (rowHash) assertSameRows(withFinalNames(path), { read: rowHash, written });
+  if (rowHash) assertSameRows(path, { read: rowHash, written });
   const damage = report.findings.find(({ severity }) => severity !== 'note');
   if (!damage) return report;
-  throw new CorruptError(
-    damage.code,
-    `the backup would be ${report.verdict}: ${withFinalNames(damage.message)}`,
-    {
-      where: { ...damage.where, file: withFinalNames(path) },
-    },
-  );
+  throw new CorruptError(damage.code, `the backup would be ${report.verdict}: ${damage.message}`, {
+    where: { ...damage.where, file: path },
+  });
 }

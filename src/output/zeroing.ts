@@ -5,7 +5,6 @@
 import { compareBytes } from '../base/bytes/order.ts';
 import { findNonzeroByte } from '../base/fs/chunks.ts';
 import { openFile, readAt, type Source } from '../base/fs/source.ts';
-import { withFinalNames } from '../base/fs/temporary-name.ts';
 import { startSha256 } from '../base/hash/sha256.ts';
 import { Pacer } from '../base/work/pacer.ts';
 import { countsAsDamage } from '../check/outcome.ts';
@@ -56,7 +55,7 @@ export class FreePageZeroing {
     const rowHash = new RowHash();
     const { findings } = await verify(path, { layers: ['pages'], rowHash, signal, progress: sink });
     if (!stale.done || findings.some(countsAsDamage)) throw readBackMismatch(path, 'backup.digest');
-    assertSameRows(withFinalNames(path), { read: rowHash, written: this.#rowHash });
+    assertSameRows(path, { read: rowHash, written: this.#rowHash });
     const sha256 = await digest.result;
     writeTrailer(file, sha256, databaseSize);
     return sha256;

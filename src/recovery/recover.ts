@@ -2,6 +2,7 @@
 import { realpathSync } from 'node:fs';
 import { basename, dirname, resolve } from 'node:path';
 import { disposableList } from '../base/closing.ts';
+import { render } from '../base/text/render.ts';
 import { nearestExisting } from '../base/fs/directory.ts';
 import { commitAllNew, type StagedFile, stagedList, stageFile } from '../base/fs/staging.ts';
 import { Pacer } from '../base/work/pacer.ts';
@@ -242,7 +243,7 @@ async function writeRecovery(
   using staged = stagedList<StagedFile>();
   const stage = (path: string): StagedFile =>
     staged[staged.push(stageFile(context.disk, path, { mode: FILE_MODE })) - 1]!;
-  const shown = context.names.withDisplayPaths(report.losses);
+  const shown = render(report.losses, context);
   if (options.lost !== undefined) writeLost(shown, recovery.affectedKeys(), stage(options.lost));
   recovery.releaseKeys();
   if (options.output !== undefined) {

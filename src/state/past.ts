@@ -171,7 +171,7 @@ async function tryBackup(
   } catch (error) {
     if (!isDataError(error) || error.code === 'bundle.identity') throw error;
     if (error.code === 'io.not-found' && path === search.backups) throw error;
-    context.notice?.(`${path} is skipped: ${context.names.withDisplayPaths(error.message)}`);
+    context.notice?.(`${path} is skipped: ${error.message}`);
     return undefined;
   }
 }

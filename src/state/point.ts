@@ -74,7 +74,7 @@ async function assertOnlyHistory(own: Span, search: RivalSearch, context: Contex
   for (const backup of list.backups.filter((listed) => listed.path !== path && mayBeFrom(bracket, listed))) {
     const write = await findRivalWrite(backup.path, own, search, context).catch((error: unknown) => {
       if (!isDataError(error) || error.code === 'bundle.identity') throw error;
-      context.notice?.(`${backup.path} is skipped: ${context.names.withDisplayPaths(error.message)}`);
+      context.notice?.(`${backup.path} is skipped: ${error.message}`);
     });
     if (!write) continue;
     const { before, after, timeMs } = bracket;

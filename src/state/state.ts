@@ -214,8 +214,7 @@ export async function readSource<T>(
   using input = await openInput(path, options, context);
   const isFolder = options.backups === undefined && input.name !== inputDisplayName(path);
   const backups = isFolder ? path : options.backups;
-  const reading = readOpenedSource(input, { ...options, backups, isFolder }, read);
-  return await (backups === undefined ? input : context.names).withDisplayPaths(reading);
+  return await readOpenedSource(input, { ...options, backups, isFolder }, read);
 }
 
 type OpenedOptions = StateOptions & { isWalIgnored?: boolean; isFolder?: boolean };
@@ -250,10 +249,9 @@ async function readOpenedSource<T>(
   read: (source: OpenedSource) => Promise<T>,
 ): Promise<T> {
   const { damage, context } = input;
-  const { backups, isWalIgnored } = options;
-  const report = (backups === undefined ? input : context.names).withDisplayPaths(options.report);
+  const { report, isWalIgnored } = options;
   const files = isWalIgnored ? recognise(input.files.database) : input.files;
-  const path = isWalIgnored ? input.withDisplayPaths(files.database) : input.name;
+  const path = isWalIgnored ? context.names.nameOf(files.database) : input.name;
   const isLive = input.isLocked();
   const copy = isLive && !hasDigest(files) ? await openInputDatabase(input) : undefined;
   // A concurrent writer can cause false findings, so they are held back until the input is known to be unchanged.
@@ -284,7 +282,7 @@ async function readOpenedSource<T>(
     findings.release(report);
   };
   try {
-    const databaseName = input.withDisplayPaths(files.database);
+    const databaseName = context.names.nameOf(files.database);
     const own = readNewest(member ?? opened.database, path, findings.add);
     const opening = {
       path,

@@ -6,7 +6,7 @@ import { fstatSync } from 'node:fs';
 import { setTimeout as delay } from 'node:timers/promises';
 import type { Disk } from '../base/fs/disk.ts';
 import { type FileSource, openFile, readAt, type Source } from '../base/fs/source.ts';
-import { withFinalNames } from '../base/fs/temporary-name.ts';
+import { finalPath } from '../base/fs/temporary-name.ts';
 import { WriteBehind } from '../base/fs/write-behind.ts';
 import { startSha256 } from '../base/hash/sha256.ts';
 import { compareBytes } from '../base/bytes/order.ts';
@@ -265,7 +265,7 @@ export function verifyWrittenEdits({ path }: Pick<NewFile, 'path'>, edits: Edits
 }
 
 export function readBackMismatch(path: string, code: ErrorCode = 'defrag.failed'): CorruptError {
-  const file = withFinalNames(path);
+  const file = finalPath(path);
   return new CorruptError(code, `the new ${file} does not read back as it was written`, {
     where: { file },
     hint: HARDWARE_HINT,

@@ -1,6 +1,7 @@
 /** Calls an operation, for a command or for the library. This is the one place for all that surrounds an operation. */
 import { Pacer } from '../base/work/pacer.ts';
-import { type Context, plainContext, withDisplayNames } from '../context.ts';
+import { render } from '../base/text/render.ts';
+import { type Context, plainContext, renderingContext } from '../context.ts';
 import {
   affectedBy,
   CorruptError,
@@ -15,14 +16,13 @@ import { type Flags, flagValues } from './flags.ts';
 import { type AccessFlags, readInputAccess } from './input-access.ts';
 import {
   asGivenFlags,
-  type DamageOptions,
   type ItemOptions,
+  listOptionNames,
   optionName,
   type RunOptions,
   selectOptionFlags,
   toOptions,
   type Warned,
-  withOptionNames,
 } from './options.ts';
 
 export interface CallDefinition extends Pick<Command, 'flags' | 'operands'> {
@@ -42,20 +42,19 @@ interface CallRequest {
   notices: string[];
 }
 
-/** Runs an operation. Its result, errors, findings and log name each input as it was given, even if it was unpacked. */
+/** Runs an operation, and renders its result, findings and log. The caller renders an error. */
 export async function callOperation(
   definition: CallDefinition,
   { inputs, options, explainsErrors, notices }: CallRequest,
   context: Context,
 ): Promise<unknown> {
-  const { names, signal } = context;
+  const { signal } = context;
   const operation = (await definition.load()) as (...parameters: unknown[]) => Promise<unknown>;
-  const { onFinding, onItem } = options as Partial<DamageOptions & ItemOptions<unknown>>;
+  const { onItem } = options as Partial<ItemOptions<unknown>>;
   const pacer = new Pacer({ signal });
   const named = {
-    ...options,
-    ...(onFinding && { onFinding: names.withDisplayPaths(onFinding) }),
-    // A listing that has its items in memory would not notice the signal.
+    ...renderCallbacks(options, context),
+    // Items are data, and need no rendering. A listing that has its items in memory would not notice the signal.
     ...(onItem && {
       onItem(item: unknown) {
         pacer.check();
@@ -68,13 +67,23 @@ export async function callOperation(
     context.notice?.(line, kind);
   };
   try {
-    const result = await operation(...inputs, named, withDisplayNames({ ...context, notice }));
-    return names.withDisplayPaths(result);
+    const result = await operation(...inputs, named, renderingContext({ ...context, notice }));
+    return render(result, context);
   } catch (error) {
-    if (!explainsErrors) throw names.withDisplayPaths(error);
-    const { explainInputError } = await import('../check/input-error.ts');
-    throw await explainInputError(error, [...(context.inputs?.values() ?? [])], context);
+    if (!explainsErrors) throw error;
+    const { blameInput } = await import('../check/input-error.ts');
+    throw await blameInput(error, [...(context.inputs?.values() ?? [])], context);
   }
+}
+
+/** Returns the options with callbacks that receive rendered arguments. */
+function renderCallbacks(options: CallRequest['options'], context: Context): CallRequest['options'] {
+  const entries = Object.entries(options).map(([name, value]): [string, unknown] =>
+    typeof value === 'function' && name.startsWith('on')
+      ? [name, (...values: unknown[]): unknown => value(...render(values, context))]
+      : [name, value],
+  );
+  return Object.fromEntries(entries);
 }
 
 /** Adds the notices of a call to the warnings of its result, so that a program sees them too. */
@@ -108,7 +117,7 @@ export async function callFromLibrary(
   const { options, context } = readLibraryOptions(flags, parameters[inputCount] ?? {}, accepted);
   const request = { inputs, options: { ...callbacks, ...options }, explainsErrors: true, notices: [] };
   const result = await callOperation(definition, request, context).catch((error: unknown) => {
-    throw withOptionNames(error, flags);
+    throw render(error, { ...context, optionNames: listOptionNames(flags) });
   });
   return withNotices(result, request.notices);
 }

@@ -1,8 +1,10 @@
 /** The definition of a command, and the arguments that it runs with. */
 import type { Readable } from 'node:stream';
+import type { ShellText } from '../base/text/shell.ts';
 import type { Context } from '../context.ts';
 import type { ExitStatus } from './exit.ts';
 import type { Flag, Flags, FlagValues } from './flags.ts';
+import type { ParsedFlags } from './parser.ts';
 import { CONNECTION_FLAGS, type GLOBAL_FLAGS } from './shared-flags.ts';
 import type { Style } from './style.ts';
 
@@ -16,6 +18,15 @@ export interface Invocation {
   stdin?: Readable | undefined;
 }
 
+/** The command line of a run, as `repeatCommand` needs it. @internal */
+export interface TypedLine extends Pick<ParsedFlags, 'words' | 'dashAt' | 'flags'> {
+  /** Selected command. Undefined if the words name no command, or only a noun. */
+  command: Command | undefined;
+  /** Recognized command words, with prefixes expanded. */
+  path: readonly string[];
+  operands: readonly string[];
+}
+
 /** Arguments of one run of a command that defines the flags `F`. */
 export interface CommandCall<F extends Flags = typeof GLOBAL_FLAGS> {
   /** Positional arguments. Their number has been validated. */
@@ -23,6 +34,10 @@ export interface CommandCall<F extends Flags = typeof GLOBAL_FLAGS> {
   flags: FlagValues<F> & FlagValues<typeof GLOBAL_FLAGS> & { quiet?: boolean };
   /** Unparsed values of the flags on the command line, by name. The last value of a repeated flag wins. */
   given: ReadonlyMap<string, string>;
+  /** @internal */
+  line: TypedLine;
+  /** The flags that a suggested command needs to read the same inputs, each with a leading space. */
+  inputFlags: ShellText;
   environment: Readonly<Record<string, string | undefined>>;
   style: Style;
   /** Returns the operation's context: logger, disk, abort signal and progress. The first call creates it. */

@@ -2,8 +2,8 @@
  * Defines exit codes and formats errors. Under --compat, etcdutl's codes apply: 4 for a bad output format, 128 for its
  * own argument errors, and 1 for other failures (etcd v3.6 `pkg/cobrautl/error.go`).
  */
-import { withFinalNames } from '../base/fs/temporary-name.ts';
 import { escapeControls } from '../base/text/go-text.ts';
+import { render } from '../base/text/render.ts';
 import {
   CorruptError,
   describeWhere,
@@ -16,7 +16,7 @@ import {
 } from '../errors.ts';
 import { hintSteps } from '../base/text/step.ts';
 import { flagText } from './flags.ts';
-import { shortenPaths } from './print/short-paths.ts';
+import { shortNames } from './print/short-paths.ts';
 import { hintLines, wrapped } from './print/text.ts';
 import type { Style } from './style.ts';
 
@@ -83,13 +83,7 @@ export function describeFailure(error: unknown): {
 } {
   if (!(error instanceof ToolError))
     return { code: isInterruption(error) ? 'interrupted' : 'unexpected', message: thrownMessage(error) };
-  const { code, message, where, hint } = error;
-  return {
-    code,
-    message: withFinalNames(message),
-    where: where?.file === undefined ? where : { ...where, file: withFinalNames(where.file) },
-    hint: hint && withFinalNames(hint),
-  };
+  return error;
 }
 
 /**
@@ -107,17 +101,13 @@ export function describeError(
   }
   if (style.compat) return `Error: ${error.upstream ?? error.message}\n`;
 
-  const { message, where: place } = describeFailure(error);
-  const where = place ? describeWhere(place) : '';
-  const shorten = shortenPaths(place?.file !== undefined && message.includes(place.file) ? [place.file] : []);
-  const steps = hintSteps(error).map(({ text, commands }) => ({
-    text: withFinalNames(text),
-    commands: commands.map((command) => withFinalNames(command)),
-  }));
+  const { message, where: place = {} } = error;
+  const where = describeWhere(place);
+  const names = shortNames(place.file !== undefined && message.includes(place.file) ? [place.file] : []);
   return [
     isWrapped ? wrapped('Error: ', message) : `Error: ${escapeControls(message)}\n`,
-    where === '' || message.includes(where) ? '' : `  at: ${escapeControls(shorten(where))}\n`,
-    hintLines(steps),
+    where === '' || message.includes(where) ? '' : `  at: ${escapeControls(render(where, { names }))}\n`,
+    hintLines(hintSteps(error)),
     ...(isVerbose ? describeCauses(error.cause) : []).map((line) => `${escapeControls(line)}\n`),
   ].join('');
 }

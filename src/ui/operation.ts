@@ -240,7 +240,7 @@ export function startCommand<F extends Flags, Op extends Operation>(
   const inputs: readonly unknown[] =
     definition.inputs?.(call) ?? Array.from({ length: inputCount }, (_, index) => call.operands[index]);
   let context: Context | undefined;
-  const damage = new DamageReport((operand) => context?.inputs?.get(operand)?.path ?? operand);
+  const damage = new DamageReport(call, (operand) => context?.inputs?.get(operand)?.path ?? operand);
   const notices: string[] = [];
   return {
     damage,

@@ -3,8 +3,7 @@
  * command line, the help, the defaults and the validation.
  */
 import type { Log } from '../context.ts';
-import { type Finding, setHint, ToolError, UsageError } from '../errors.ts';
-import { hintSteps } from '../base/text/step.ts';
+import { type Finding, UsageError } from '../errors.ts';
 import type { Flag, Flags, GivenFlag } from './flags.ts';
 import { ACCESS_FLAGS } from './shared-flags.ts';
 
@@ -97,19 +96,9 @@ export function findSetOption<Name extends string>(
   return names.find((name) => [options[name]].flat().some((value) => value !== undefined && value !== false));
 }
 
-/** A flag in a sentence, or a suggested command up to the end of its line. */
-const FLAG_OR_COMMAND = /(?<![\w-])--([a-z][a-z\d-]*)|\b(?:etcdkit|etcdctl|etcdutl|kubectl) .*/g;
-
-/** Makes an error name the options instead of these flags. A suggested command stays as it is. */
-export function withOptionNames(error: unknown, flags: Flags): unknown {
-  if (!(error instanceof ToolError)) return error;
-  const rename = (text: string): string =>
-    text.replace(FLAG_OR_COMMAND, (match, name?: string) =>
-      name !== undefined && Object.hasOwn(flags, name) ? optionName(name) : match,
-    );
-  const steps = hintSteps(error).map(({ text, commands }) => ({ text: rename(text), commands }));
-  setHint(error, steps);
-  return Object.assign(error, { message: rename(error.message) });
+/** Returns the option for each flag, for the errors of the library. */
+export function listOptionNames(flags: Flags): Map<string, string> {
+  return new Map(Object.keys(flags).map((name) => [name, optionName(name)]));
 }
 
 /**

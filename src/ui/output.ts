@@ -6,6 +6,7 @@
 import { closeSync, writeSync } from 'node:fs';
 import { isatty } from 'node:tty';
 import { escapeControlsInLines } from '../base/text/go-text.ts';
+import { render } from '../base/text/render.ts';
 import { ToolError } from '../errors.ts';
 import { wrapped } from './print/text.ts';
 
@@ -20,7 +21,6 @@ const GATHERED_MAX = 256 << 10;
 /** Maximum number of UTF-8 bytes per UTF-16 code unit. */
 const UNIT_BYTES_MAX = 3;
 const SHORT_TEXT_MAX = 32;
-const URL_LOGIN = /(:\/\/[^\s"/:@]*:)[^\s"/]+@/g;
 
 const closed = new Set<number>();
 /** Error codes of stdout that mean that its reader is gone. */
@@ -127,11 +127,8 @@ function flush(): void {
 export function writeError(text: string): void {
   flush();
   beforeText();
-  writeAll(STDERR, escapeControlsInLines(withoutLogins(text)));
+  writeAll(STDERR, escapeControlsInLines(render(text)));
 }
-
-/** Hides the passwords of the URLs in a message. */
-export const withoutLogins = (text: string): string => text.replaceAll(URL_LOGIN, '$1xxxxx@');
 
 /** Writes a message to stderr, wrapped. */
 export function writeNotice(message: string): void {

@@ -1,28 +1,58 @@
-/** Builds a command line from that of the running command. */
-import { argument, option, sh, type ShellText } from '../base/text/shell.ts';
-import { formatUntil } from '../recovery/evidence/until-text.ts';
-import type { Until } from '../recovery/evidence/until.ts';
+/** Builds a command from the command line of this run. */
+import {
+  argument,
+  joinedOption,
+  literalWords,
+  option,
+  sh,
+  type ShellText,
+  withOperands,
+} from '../base/text/shell.ts';
+import { formatUntil, parseUntil } from '../recovery/evidence/until-text.ts';
+import type { Flag, GivenFlag } from './flags.ts';
+import type { TypedLine } from './command.ts';
+import { GLOBAL_FLAGS } from './shared-flags.ts';
 
-/** Flags that shape only the output of one run. */
-const NOT_REPEATED = ['verbose', 'quiet', 'json', 'write-out'];
+/** The password, and the flags that shape only the output of one run. */
+const NOT_REPEATED = ['password', 'verbose', 'quiet', 'json', 'write-out'];
 
-/** Returns the command `name` with the operands and flags of `call`, except for the flags in `omitted`. */
-export function repeatCommand(
-  name: string,
-  {
-    operands,
-    given,
-    flags,
-  }: { operands: readonly string[]; given: ReadonlyMap<string, string>; flags: object },
-  omitted: readonly string[],
-  until?: Until,
-): ShellText {
-  const words = [...given].flatMap(([flag, text]) => {
-    if (NOT_REPEATED.includes(flag) || omitted.includes(flag)) return [];
-    if (flag === 'until' && until) return option(flag, formatUntil(until));
-    const value = (flags as Record<string, unknown>)[flag];
-    if (typeof value === 'boolean') return value ? option(flag) : [];
-    return (Array.isArray(value) ? (value as string[]) : [text]).map((item) => option(flag, item));
+interface Changes {
+  /** Replaces the first operand. */
+  input?: string;
+  /** The flags to set. Null removes one. */
+  flags?: Readonly<Record<string, string | null>>;
+}
+
+/** Returns the command line with changes, and without a password. */
+export function repeatCommand(line: TypedLine, { input, flags: changed = {} }: Changes = {}): ShellText {
+  const { path, words, command, dashAt = words.length } = line;
+  const definitions: Record<string, Flag> = { ...GLOBAL_FLAGS, ...command!.flags };
+  const isRepeated = (name: string): boolean => !NOT_REPEATED.includes(name) && !definitions[name]?.isOperand;
+  const kept = line.flags.filter(({ name }) => Object.hasOwn(changed, name) || isRepeated(name));
+  const added = Object.keys(changed).filter((name) => !kept.some((flag) => flag.name === name));
+  const flags = [...kept, ...added.map((name) => ({ name, value: '' }))].flatMap(({ name, value }) => {
+    const text = Object.hasOwn(changed, name) ? changed[name]! : toLasting({ name, value }, line);
+    return text === null ? [] : toWords({ name, value: text }, definitions[name]!);
   });
-  return sh`etcdkit ${[name.split(' ').map(argument), operands.map(argument), words]}`;
+  const operands = input === undefined ? line.operands : line.operands.with(0, input);
+  const paths = command!.operands.areInputs ? operands : operands.slice(0, 1);
+  const others = operands.slice(paths.length);
+  const start = [path.map(argument), paths.map(argument)];
+  const restCount = Math.min(words.length - dashAt, others.length);
+  if (restCount === 0) return sh`etcdkit ${[start, withOperands(others, flags)]}`;
+  const [before, rest] = [others.slice(0, -restCount), others.slice(-restCount)];
+  return sh`etcdkit ${[start, before.map(argument), flags]} -- ${literalWords(rest)}`;
+}
+
+function toLasting({ name, value }: GivenFlag, { flags }: TypedLine): string {
+  // A time such as `1h ago` would mean a later point at the next run.
+  if (name === 'until') return formatUntil(parseUntil(value));
+  // Beside --password, a colon is a part of the name.
+  const hasPassword = name === 'user' && !flags.some((flag) => flag.name === 'password');
+  return hasPassword ? value.split(':')[0]! : value;
+}
+
+function toWords({ name, value }: GivenFlag, { kind }: Flag): ShellText {
+  if (kind !== 'boolean') return option(name, value);
+  return value === 'true' ? option(name) : joinedOption(name, value);
 }

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { explainInputError } from '../../src/check/input-error.ts';
+import { blameInput } from '../../src/check/input-error.ts';
 import { plainContext } from '../../src/context.ts';
 import { CorruptError } from '../../src/errors.ts';
 import { recordInput } from '../../src/input/input.ts';
@@ -18,15 +18,15 @@ test('names the fault of the file, and does not explain the result again', async
   const path = join(scratch(t), 'cut.db');
   writeFileSync(path, readFixture(BACKUP).subarray(0, 20_000));
   const error = damage(path);
-  const first = (await explainInputError(error, [{ path }], plainContext())) as CorruptError;
+  const first = (await blameInput(error, [{ path }], plainContext())) as CorruptError;
   assert.deepEqual([first.code, first.cause], ['backup.size', error]);
-  assert.equal(await explainInputError(first, [{ path }], plainContext(), () => []), first);
+  assert.equal(await blameInput(first, [{ path }], plainContext(), () => []), first);
 });
 
 test('suggests a check of the input whose separate WAL is damaged', async (t) => {
   const walDir = scratch(t);
   const inputs = [{ path: fixture(BACKUP) }, { path: memberDir('3.6'), walDir }];
-  const error = await explainInputError(damage(join(walDir, '0.wal')), inputs, plainContext());
+  const error = await blameInput(damage(join(walDir, '0.wal')), inputs, plainContext());
   assert.match(String((error as CorruptError).hint), /etcdkit verify .*member.* --wal-dir /);
 });
 
@@ -36,6 +36,6 @@ test('suggests no check of a temporary copy that is gone', async (t) => {
   const context = plainContext();
   const inputs = [recordInput(path, {}, context)];
   rmSync(path);
-  const error = (await explainInputError(damage(), inputs, context)) as CorruptError;
+  const error = (await blameInput(damage(), inputs, context)) as CorruptError;
   assert.deepEqual([error.code, error.hint], ['bolt.page.id', undefined]);
 });

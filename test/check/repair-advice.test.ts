@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { gzipSync } from 'node:zlib';
 import { ioError } from '../../src/base/fs/io-error.ts';
+import { render } from '../../src/base/text/render.ts';
 import { plainContext } from '../../src/context.ts';
 import { verifySnapshot } from '../../src/check/verify-input.ts';
 import { unreadableReport, withRecoverCommand } from '../../src/check/repair-advice.ts';
@@ -80,7 +81,7 @@ test('names the damaged one of several backups in an archive', async (t) => {
   const { path, folder } = fileOf(t, tarOf({ 'a.db': BACKUP, 'b.db': WRONG_DIGEST }));
   assert.ok(adviceText((await verifySnapshot(path, {}, context)).next).endsWith(`'${path}/b.db'`));
   const { findings, next } = await verifySnapshot(`${path}/b.db`, {}, context);
-  assert.ok(findings[0]!.hint!.endsWith(`etcdkit recover '${path}/b.db'`));
+  assert.ok(render(findings, context)[0]!.hint!.endsWith(`etcdkit recover '${path}/b.db'`));
   runPrinted(adviceText(next), folder, 3);
   assert.ok(existsSync(join(folder, 'rescued.db')));
 });

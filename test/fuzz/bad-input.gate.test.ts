@@ -12,7 +12,7 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import { after, describe, test } from 'node:test';
-import { explainInputError } from '../../src/check/input-error.ts';
+import { blameInput } from '../../src/check/input-error.ts';
 import type { Verdict } from '../../src/check/report.ts';
 import { verify } from '../../src/check/verify.ts';
 import type { ErrorCode } from '../../src/errors.ts';
@@ -247,7 +247,7 @@ describe('bad input', () => {
       assert.ok(adviceText(report.next).length > 0);
 
       const explain = async (error: unknown): Promise<never> => {
-        throw await explainInputError(error, [{ path }], CONTEXT);
+        throw await blameInput(error, [{ path }], CONTEXT);
       };
       const ends = {
         status: await endOf('status', () => snapshotStatus(path, CONTEXT).catch(explain)),

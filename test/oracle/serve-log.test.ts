@@ -4,6 +4,8 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { sh } from '../../src/base/text/shell.ts';
+import { readCommandLine } from '../../src/cli/argv.ts';
 import { serveWith } from '../../src/commands/serve/run-server.ts';
 import type { StartServer } from '../../src/server/config.ts';
 import { scratch } from '../support/scratch.ts';
@@ -35,6 +37,8 @@ test('logs the lines that operators search for', { skip: skipReason('3.6') }, as
   });
   await serveWith(start, {
     operands: [],
+    line: await readCommandLine(['serve'], 'etcdkit'),
+    inputFlags: sh``,
     flags: {
       'write-out': 'simple',
       timeout: 0,

@@ -23,6 +23,7 @@ import type { Duplex } from 'node:stream';
 import { fileURLToPath } from 'node:url';
 import { runCommand } from './command.ts';
 import { fixture, unpacked } from './fixtures.ts';
+import { assertSameHints } from './same-hints.ts';
 import { isFull } from './tier.ts';
 
 /** Repository root, relative to `dist/test/support`. */
@@ -166,6 +167,7 @@ async function answerCall(scratch: string, calls: GoldenCall[]): Promise<number>
     read('environment').map((pair) => pair.split(/=(.*)/s, 2) as [string, string]),
   );
   const ran = await runCommand(argv, { directory, programPath, environment });
+  await assertSameHints(argv, { directory, programPath, environment }, ran);
   calls.push({ programPath, argv, environment, stdout: ran.raw.stdout.toString() });
   writeFileSync(join(scratch, 'stdout'), ran.raw.stdout);
   writeFileSync(join(scratch, 'stderr'), ran.raw.stderr);

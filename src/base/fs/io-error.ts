@@ -2,7 +2,7 @@
  * Converts operating system errors to `ToolError`. The messages match Go's `os` package, because scripts rely on them.
  */
 import { type ErrorCode, ToolError } from '../../errors.ts';
-import { withFinalNames } from './temporary-name.ts';
+import { finalPath } from './temporary-name.ts';
 
 const KNOWN: Record<string, { code: ErrorCode; text: string; hint?: string }> = {
   ENOENT: { code: 'io.not-found', text: 'no such file or directory' },
@@ -46,7 +46,7 @@ export function ioError(error: unknown, at: { operation: string; path: string })
     });
   const known = KNOWN[system.code ?? ''];
   const text = known?.text ?? system.message ?? String(error);
-  const path = withFinalNames(at.path);
+  const path = finalPath(at.path);
   const isStdin = at.path === '-' && system.code === 'ENOENT';
   const hint = isStdin ? 'standard input is not read here: write it to a file first' : known?.hint;
   return new ToolError(known?.code ?? 'io.failed', `${at.operation} ${path}: ${text}`, {

@@ -36,10 +36,19 @@ export function hasEnded(pid: number): boolean {
   }
 }
 
-/** Replaces each temporary name in `text` with its final name, so that messages show the path that the user knows. */
-export function withFinalNames(text: string): string {
-  // A word must not come to begin with a dash, because the text can hold a command.
-  return text
+const MARK = String.raw`etcdkit-\d+-[0-9a-f]{8}`;
+
+/** The source of a pattern for the staged part of a path in a text. */
+export const STAGED_PATH = [
+  String.raw`(?:/|(?<=^| ))\.[^/]+?(?:\.${MARK})+`,
+  String.raw`\bdb\.tmp\.${MARK}(?:\.old)?`,
+  String.raw`/(?:tmp\.)?${MARK}(?:\.old)?(?:\.tmp)?`,
+].join('|');
+
+/** Returns the path that a staged file has after its commit. */
+export function finalPath(path: string): string {
+  // A path must not come to begin with a dash, because it can stand in a command.
+  return path
     .replaceAll(/(?<=^|[/ ])\.\.(?!(?<!\/\.\.)-)([^/]+?)(?:\.etcdkit-\d+-[0-9a-f]{8}){2}/g, '$1')
     .replaceAll(/(?<=^|[/ ])\.(?!(?<!\/\.)-)([^/]+?)\.etcdkit-\d+-[0-9a-f]{8}/g, '$1')
     .replaceAll(/\bdb\.tmp\.etcdkit-\d+-[0-9a-f]{8}(?:\.old)?/g, 'db')

@@ -3,7 +3,7 @@ import { dirname, resolve } from 'node:path';
 import { type Extent, extentChunks } from '../../base/fs/chunks.ts';
 import { isDirectory, listNames } from '../../base/fs/directory.ts';
 import { stageFile } from '../../base/fs/staging.ts';
-import { isTemporaryName, withFinalNames } from '../../base/fs/temporary-name.ts';
+import { isTemporaryName, finalPath } from '../../base/fs/temporary-name.ts';
 import { argument, sh } from '../../base/text/shell.ts';
 import { type ErrorCode, ToolError, UsageError } from '../../errors.ts';
 import type { Context } from '../../context.ts';
@@ -109,7 +109,7 @@ function inDirectory(directory: string, { disk, signal, progress }: Context): Ba
     leftovers: async () =>
       listNames(directory)
         .filter(isTemporaryName)
-        .map((name) => ({ name: withFinalNames(name), remove: () => remove(name) })),
+        .map((name) => ({ name: finalPath(name), remove: () => remove(name) })),
   };
 }
 

@@ -5,6 +5,7 @@
 import { existsSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { onDispose } from '../../base/closing.ts';
+import { render } from '../../base/text/render.ts';
 import { openFile } from '../../base/fs/source.ts';
 import { type PendingDigest, startSha256 } from '../../base/hash/sha256.ts';
 import { argument, sh } from '../../base/text/shell.ts';
@@ -88,10 +89,7 @@ export async function buildManifest(options: ManifestOptions, context: Context):
   using _ = onDispose(() => hashing.stop());
   const report = await check(options, context);
   assertKnownVersion(report);
-  const damage = listDamage(
-    opened?.withDisplayPaths(report) ?? report,
-    opened?.withDisplayPaths(options) ?? options,
-  );
+  const damage = listDamage(render(report, context), render(options, context));
   for (const warning of listVerifyWarnings(report)) context.notice?.(`Warning: ${warning}`);
   const isIncomplete = opened?.damage.some(({ severity }) => severity !== 'note');
   const hashKv = isIncomplete ? undefined : await computeHash(input.database, damage, context);

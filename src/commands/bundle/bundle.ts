@@ -22,7 +22,6 @@ import type { Context } from '../../context.ts';
 import { type OpenedInput, openInput } from '../../input/input.ts';
 import { linkLooseFiles } from '../../input/loose-files.ts';
 import { encodeManifest, type Manifest, MANIFEST_NAME } from '../../input/manifest.ts';
-import { DisplayNames } from '../../base/text/display-names.ts';
 import { isLockedLevel } from '../../input/operand.ts';
 import { isInUse } from '../../datadir/assert-stopped.ts';
 import { toLocalPath } from '../../input/sources.ts';
@@ -113,7 +112,8 @@ async function create(
   if (more.length > 0 && (server || options.walDir !== undefined))
     throw new UsageError('usage.arguments', 'several files cannot be combined with --endpoints or --wal-dir');
   const scratch = temporaryPath('file' in to ? to.file : join(tmpdir(), 'bundle'));
-  const linked = more.length > 0 ? linkLooseFiles(options.paths) : undefined;
+  const linked = more.length > 0 ? linkLooseFiles(options.paths, context.names) : undefined;
+  if (isRunning) context.names.add(scratch, source);
   try {
     const input = isRunning
       ? await copyFrom(server, path, options.walDir, { scratch, context })
@@ -136,10 +136,6 @@ async function create(
     };
     const written = await deliver(to, content, context);
     return { manifest: contents.manifest, ...written, tookMs: performance.now() - began };
-  } catch (error) {
-    const names = linked?.names ?? new DisplayNames();
-    if (isRunning) names.add(scratch, source);
-    throw names.withDisplayPaths(error);
   } finally {
     linked?.remove();
     clear(scratch, context);

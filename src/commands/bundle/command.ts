@@ -1,7 +1,8 @@
 /** The `bundle create` command. */
 import type { Flags } from '../../ui/flags.ts';
+import { render } from '../../base/text/render.ts';
 import { defineOperation } from '../../ui/operation.ts';
-import { withoutLogins, withStdoutReserved } from '../../ui/output.ts';
+import { withStdoutReserved } from '../../ui/output.ts';
 import { CONNECTION_FLAGS, SHARED_FLAGS } from '../../ui/shared-flags.ts';
 import { bundleText } from './print.ts';
 
@@ -54,7 +55,7 @@ export const bundleCreateCommand = defineOperation({
   async run(_, { perform, print }) {
     const result = await perform();
     if (result.toCommand === null) return print(result);
-    const toCommand = withoutLogins(result.toCommand);
+    const toCommand = render(result.toCommand);
     // The shell command has inherited stdout, so the report goes to stderr.
     return await withStdoutReserved(async () => print({ ...result, toCommand }));
   },

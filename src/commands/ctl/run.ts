@@ -1,5 +1,6 @@
 /** Runs `ctl` once: reads the command line and the variables, runs the command, and returns etcdctl's exit code. */
 import type { Client } from '../../client/client.ts';
+import { render } from '../../base/text/render.ts';
 import { adviseOnAccess } from '../../client/with-client.ts';
 import { ToolError, UsageError } from '../../errors.ts';
 import type { Message } from '../../format/proto/field.ts';
@@ -83,7 +84,7 @@ export async function runCtl(invocation: CtlInvocation, program: string): Promis
     );
   } catch (error) {
     writeError(
-      describeError(reworded(error, program), createStyle(undefined), {
+      describeError(render(reworded(error, program)), createStyle(undefined), {
         isVerbose: isDebug,
         isWrapped: false,
       }),

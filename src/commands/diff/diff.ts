@@ -1,4 +1,5 @@
 /** `diff`: compares the keys, users and roles of two inputs. */
+import { render } from '../../base/text/render.ts';
 import type { Context } from '../../context.ts';
 import type { FindingSink } from '../../errors.ts';
 import {
@@ -44,7 +45,12 @@ export async function diff(
 ): Promise<DiffReport> {
   assertPointFor({ ...options, rev: parseSide(before).revision || parseSide(after).revision });
   const state = toStateOptions(options, context);
-  const [first = state.report, second = state.report] = options.printer?.findingSinks ?? [];
+  const sinks = (options.printer?.findingSinks ?? []).map(
+    (sink): FindingSink =>
+      (finding) =>
+        sink(render(finding, context)),
+  );
+  const [first = state.report, second = state.report] = sinks;
   const sides = {
     before: { ...state, name: before, report: first },
     after: { ...state, name: after, report: second, until: undefined },

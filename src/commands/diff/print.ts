@@ -1,6 +1,7 @@
 /** Prints a diff: the changed keys, or counts by group if there are many. */
 import { escapeControls } from '../../base/text/go-text.ts';
 import { withCommas } from '../../base/text/humanize.ts';
+import type { FindingSink } from '../../errors.ts';
 import type { ComparedState, DiffReport, KeyDifference } from '../../inspect/diff/states.ts';
 import type { CommandCall } from '../../ui/command.ts';
 import type { ExitStatus } from '../../ui/exit.ts';
@@ -44,8 +45,8 @@ interface DiffForm {
 }
 
 export class DiffPrinter {
-  readonly #damages = [new DamageReport(), new DamageReport()];
-  readonly findingSinks = this.#damages.map(({ sink }) => sink);
+  readonly #damages: DamageReport[];
+  readonly findingSinks: FindingSink[];
   readonly groupsObjects: boolean;
   readonly #listing: Listing;
   readonly #form: DiffForm;
@@ -58,6 +59,8 @@ export class DiffPrinter {
   /** Throws `usage.format` for an unknown format. */
   constructor(call: CommandCall, options: DiffPrinterOptions) {
     const format = chooseFormat(call);
+    this.#damages = [new DamageReport(call), new DamageReport(call)];
+    this.findingSinks = this.#damages.map(({ sink }) => sink);
     // JSON output does not switch from keys to groups when there are many changes.
     const isData = format === 'json' || format === 'jsonl';
     const listing = isData && options.listing === 'short' ? 'keys' : options.listing;

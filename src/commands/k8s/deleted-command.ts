@@ -53,7 +53,7 @@ export const k8sDeletedCommand = defineOperation({
   },
   entries: deletedEntries,
   async run(call, { perform, print }) {
-    const damage = new DamageReport();
+    const damage = new DamageReport(call);
     const result = await perform({ ...readOperands(call), onFinding: damage.sink });
     print(result);
     if (chooseFormat(call) !== 'simple') writeError(compactionLines(result));

@@ -60,7 +60,7 @@ export const k8sDiffCommand = defineOperation({
   skipsDamage: true,
   async run(call, { perform, print }) {
     const { operands, flags, environment } = call;
-    const damage = new DamageReport();
+    const damage = new DamageReport(call);
     const result = await perform({ onFinding: damage.sink });
     // `print` would escape the colours.
     if (chooseFormat(call) === 'simple') writeOut(diffText(result, detectTerminal(environment).paint));

@@ -73,7 +73,7 @@ export const k8sExtractCommand = defineOperation({
   status: ({ verdict }) => STATUSES[verdict],
   async run(call, { perform, print }) {
     // The findings end before the report, which names the next steps.
-    const damage = new DamageReport();
+    const damage = new DamageReport(call);
     const result = await perform({ onFinding: damage.sink });
     const { revision, deletions, unreadable } = result;
     if (deletions) writeError(describeNothing(revision, deletions, call.flags.selector));

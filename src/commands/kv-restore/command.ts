@@ -1,5 +1,5 @@
 /** The `kv restore` command. */
-import { argument, joinedOption, option, sh, type ShellText, withOperands } from '../../base/text/shell.ts';
+import { option, type ShellText } from '../../base/text/shell.ts';
 import { OPTIONAL_HOST_FLAGS } from '../../host/flags.ts';
 import { isLocalDirectory } from '../../input/operand.ts';
 import type { CommandCall } from '../../ui/command.ts';
@@ -7,6 +7,7 @@ import { type Flags, flagText } from '../../ui/flags.ts';
 import { defineOperation } from '../../ui/operation.ts';
 import { writeReport } from '../../ui/output.ts';
 import { chooseFormat } from '../../ui/print/printer.ts';
+import { repeatCommand } from '../../ui/repeat.ts';
 import { CONNECTION_FLAGS, SHARED_FLAGS } from '../../ui/shared-flags.ts';
 import { dryRunText, type NextRun, outcomeText, previewText } from './print.ts';
 import type { KvRestoreResult } from './types.ts';
@@ -102,37 +103,25 @@ function listInputFlags({ given }: CommandCall<typeof FLAGS>): ShellText[] {
 
 /** Returns the command that writes what a dry run has shown. It never contains a password. */
 function describeNextRun(
-  { flags, given, operands }: CommandCall<typeof FLAGS>,
+  { flags, given, operands, line }: CommandCall<typeof FLAGS>,
   preview: KvRestoreResult,
 ): NextRun {
-  const [path, key] = [operands[0]!, operands[1]!];
-  const values = new Map(given);
+  const changed: Record<string, string | null> = {
+    'dry-run': null,
+    'write-out': given.get('write-out') ?? null,
+  };
   const notes: string[] = [];
-  values.delete('dry-run');
-  values.delete('quiet');
-  // The parser has turned it into --write-out.
-  values.delete('json');
-  if (given.has('endpoints')) values.set('endpoints', flags.endpoints.join(','));
-  const isPasswordInUser = flags.password === undefined && flags.user?.includes(':');
-  if (isPasswordInUser) values.set('user', flags.user!.split(':')[0]!);
-  if (values.delete('password') || isPasswordInUser) notes.push('Set ETCDCTL_PASSWORD first.');
+  if (given.has('password') || given.get('user')?.includes(':')) notes.push('Set ETCDCTL_PASSWORD first.');
   if (preview.leasedCount > 0 && flags.leases === undefined) {
-    values.set('leases', 'recreate');
+    changed['leases'] = 'recreate';
     notes.push(`Keys that had a lease will expire again; ${flagText('leases')} drop keeps them forever.`);
   }
   // A time such as `1h ago`, and the end of a member, both advance between the two runs.
-  if (flags.until !== undefined) values.set('until', String(preview.sourceRevision));
+  if (flags.until !== undefined) changed['until'] = String(preview.sourceRevision);
   const isLatest = flags.rev === 0 && flags.until === undefined;
-  if (isLatest && isLocalDirectory(path)) values.set('rev', String(preview.sourceRevision));
+  if (isLatest && isLocalDirectory(operands[0]!)) changed['rev'] = String(preview.sourceRevision);
   if (flags.if === 'any')
     notes.push(`${flagText('if')} any also overwrites every change since this preview.`);
-  if (preview.previewRev !== null) values.set('preview-rev', String(preview.previewRev));
-  const flagWords = [...values].map(([name, value]) => flagWord(name, value));
-  return { next: [sh`etcdkit kv restore ${argument(path)} ${withOperands([key], flagWords)}`], notes };
-}
-
-function flagWord(name: string, value: string): ShellText {
-  const isBoolean = (FLAGS as Flags)[name]?.kind === 'boolean';
-  if (!isBoolean) return option(name, value);
-  return value === 'true' ? option(name) : joinedOption(name, value);
+  if (preview.previewRev !== null) changed['preview-rev'] = String(preview.previewRev);
+  return { next: [repeatCommand(line, { flags: changed })], notes };
 }

@@ -38,7 +38,7 @@ export const memberRestoreCommand = defineOperation({
   text: restoreResultText,
   async run(call, { perform, print }) {
     const dialogue = await openDialogue(call, (plan: MemberRestorePlan) => controlPlanText(plan, 'restore'));
-    const repeat = () => repeatCommand('member restore', call, ['dry-run']);
+    const repeat = () => repeatCommand(call.line, { flags: { 'dry-run': null } });
     return print(await perform({ ...dialogue, fromCommand: { repeat } }));
   },
 });

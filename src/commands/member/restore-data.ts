@@ -1,6 +1,7 @@
 /** The data of `member restore`: a cluster of this host's member alone, written in its data directory. */
 import { dirname, join } from 'node:path';
 import { readOwner } from '../../base/fs/ownership.ts';
+import { render } from '../../base/text/render.ts';
 import { Pacer } from '../../base/work/pacer.ts';
 import type { WritePlace } from '../../check/last-write.ts';
 import { examineWal } from '../../check/later-writes.ts';
@@ -84,7 +85,7 @@ export async function restoreAlone(
   const needsWal = source.source.isRescue && walDir !== undefined && receipts.length > 0;
   const wal = needsWal ? (await examineWal(walDir, new Pacer({ signal: context.signal })))?.wal : undefined;
   const places = receipts.map((receipt) => placeReceipt(receipt, source.source, wal));
-  return { ...source, result: context.names.withDisplayPaths(result), places };
+  return { ...source, result: render(result, context), places };
 }
 
 async function copyRunning({ memberDir, walDir }: OldFiles, context: Context): Promise<OpenedInput> {

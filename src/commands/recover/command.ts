@@ -1,8 +1,6 @@
 /** The `recover` command. */
 import { canRestoreMember } from '../../host/find.ts';
-import { parseUntil } from '../../recovery/evidence/until-text.ts';
 import type { Flags } from '../../ui/flags.ts';
-import { identityFlags } from '../../ui/input-access.ts';
 import { defineOperation } from '../../ui/operation.ts';
 import { repeatCommand } from '../../ui/repeat.ts';
 import { SHARED_FLAGS } from '../../ui/shared-flags.ts';
@@ -45,13 +43,12 @@ export const recoverCommand = defineOperation({
   inputs: ({ operands }) => [operands],
   status: ({ verdict }) => (verdict === 'partial' ? 'damage' : 'good'),
   text(result, call) {
-    const { lost, identity, verbose } = call.flags;
-    const until = result.until === null ? undefined : parseUntil(result.until);
-    const command = repeatCommand('recover', call, ['data-dir', 'output', 'lost'], until);
+    const { lost, verbose } = call.flags;
+    const command = repeatCommand(call.line, { flags: { output: null, lost: null, until: result.until } });
     const text = recoverText(result, {
       lost,
       command,
-      inputFlags: identityFlags(identity),
+      inputFlags: call.inputFlags,
       canRestoreMember:
         result.output !== null && canRestoreMember(call.environment['ETCDKIT_ROOT'] || undefined),
       isVerbose: verbose,

@@ -1,5 +1,6 @@
 /** Formats the result of `recover`. */
 import { showBytes } from '../../base/bytes/order.ts';
+import { render } from '../../base/text/render.ts';
 import { humanizeBytes, plural, withCommas } from '../../base/text/humanize.ts';
 import { argument, option, sh, type ShellText } from '../../base/text/shell.ts';
 import { memberRestoreCommand, restoreCommand } from '../../check/advice.ts';
@@ -17,7 +18,7 @@ import { rescuePath } from '../../check/repair-advice.ts';
 import { type Loss, LOSS_KINDS, lossesIn, UNCERTAINTIES } from '../../recovery/evidence/losses.ts';
 import { subtractRanges } from '../../recovery/evidence/ranges.ts';
 import { describeOrigin } from '../../store/schema/origin.ts';
-import { shortenPaths } from '../../ui/print/short-paths.ts';
+import { shortNames } from '../../ui/print/short-paths.ts';
 import { dataLine, labeledLine, stepLines, tookLine, wrapped } from '../../ui/print/text.ts';
 import type { AffectedKeys, RecoverResult } from './recover.ts';
 
@@ -40,9 +41,9 @@ export function recoverText(
 ): string {
   const { paths, output, appliedEntries, revision, untilDescription } = result;
   const losses = joinPageLosses(result.losses);
-  const shorten = shortenPaths(paths);
-  const line = (label: string, sentence: string): string => labeledLine(label, shorten(sentence));
-  let text = wrapped('', shorten(result.summary), 2) + labeledLine('inputs', paths.join(', '));
+  const audience = { names: shortNames(paths) };
+  const line = (label: string, sentence: string): string => labeledLine(label, render(sentence, audience));
+  let text = wrapped('', render(result.summary, audience), 2) + labeledLine('inputs', paths.join(', '));
   const isLoss = (warning: string): boolean => result.losses.some(({ message }) => message === warning);
   for (const warning of result.warnings) if (!isLoss(warning)) text += line('warning', warning);
   if (untilDescription !== null) text += line('until', untilDescription);

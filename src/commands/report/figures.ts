@@ -105,7 +105,7 @@ async function inspectOpened(input: OpenedInput, { grouping, walDir }: Inspectio
   const hashing = attempt(hashInput(input));
   let verifying: Promise<VerifyReport> | undefined;
   const verify = (follower?: WalkFollower): Promise<VerifyReport> =>
-    (verifying ??= input.withDisplayPaths(verifyOpened(input, { follower })));
+    (verifying ??= verifyOpened(input, { follower }));
   // For a running member, `du` reads a copy, which can be older than the file that `verify` reads.
   const tally = new UsageTally(grouping, async (follower) =>
     input.isLocked() ? undefined : await verify(follower),
@@ -122,7 +122,7 @@ async function inspectOpened(input: OpenedInput, { grouping, walDir }: Inspectio
   const isStable = typeof hashed === 'object' && verified.verdict !== 'CHANGED WHILE READ' && !input.level;
   const digest = isStable ? hashed : undefined;
   return {
-    verified: input.withDisplayPaths(withRepairAdvice(verified, input, walDir)),
+    verified: withRepairAdvice(verified, input, walDir),
     space,
     pages,
     digest,

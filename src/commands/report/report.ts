@@ -1,5 +1,6 @@
 /** `report`: writes the results of `verify`, `du` and `diff`, and a map of the pages, as one HTML file. */
 import { sh } from '../../base/text/shell.ts';
+import { render } from '../../base/text/render.ts';
 import { INPUT_VERDICTS, type InputVerdict } from '../../check/outcome.ts';
 import type { VerifyReport } from '../../check/report.ts';
 import { describeVerifyVerdict, listVerifyWarnings } from '../../check/verdict-text.ts';
@@ -54,7 +55,7 @@ export async function report(
   if (paths.length > 2) throw new UsageError('usage.arguments', 'report takes one or two inputs');
   if (hideKeys && showKeys) throw new UsageError('usage', '--show-keys cannot be combined with --hide-keys');
   const file = new OutputFile(output, { inputs: paths.concat(walDir ?? []) }, context);
-  const figures = await gatherFigures(paths[0]!, { ...options, other: paths[1] }, context);
+  const figures = render(await gatherFigures(paths[0]!, { ...options, other: paths[1] }, context), context);
   figures.verified.next.inputFlags = context.inputFlags ?? sh``;
   const shown = showKeys ? 'all' : hideKeys ? 'none' : 'common';
   const text = renderPage(figures, new Redaction(figures, { shown, registryPrefix }), Date.now());

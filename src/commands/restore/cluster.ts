@@ -122,7 +122,7 @@ export function deriveInitialCluster(
     confState,
     unstarted = [],
   }: Pick<SchemaState, 'members' | 'confState'> & { unstarted?: readonly Member[] },
-  { learner: learners = [], repeat, until }: RestoreRequest,
+  { learner: learners = [], repeat }: RestoreRequest,
   old: readonly OldMembers[] = [],
 ): string {
   const members = withoutMembers(rows, unstarted).map((row) =>
@@ -156,7 +156,7 @@ export function deriveInitialCluster(
   const names = unknown.map(({ id, name }) => name || formatId(id)).join(', ');
   const doubt = names && `; only the backup lists ${names}: leave out only members that are gone for good`;
   const hasLearner = proposed.some(({ isLearner }) => isLearner);
-  const commandLine = repeat?.(until) ?? sh`etcdkit restore BACKUP --all-members DIR`;
+  const commandLine = repeat?.() ?? sh`etcdkit restore BACKUP --all-members DIR`;
   const steps = [
     step(
       `check the members in this command${doubt}${hasLearner ? '; all will vote, unless --learner names them' : ''}`,

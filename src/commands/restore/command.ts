@@ -150,7 +150,7 @@ function describeCommandLine(call: RestoreCall): RestoreCommandLine {
   return {
     isCompatible: call.style.compat !== undefined,
     initialMemoryMapSizeBytes: call.style.compat && call.flags['initial-memory-map-size'],
-    repeat: (until) => repeatCommand('restore', call, [], until),
+    repeat: () => repeatCommand(call.line),
   };
 }
 

@@ -1,7 +1,7 @@
 /** Finds the reason why the input of a restore has failed, and the ways to restore it anyway. */
 import { Pacer } from '../../base/work/pacer.ts';
 import { verifyCommand } from '../../check/advice.ts';
-import { type Adviser, explainInputError } from '../../check/input-error.ts';
+import { type Adviser, blameInput } from '../../check/input-error.ts';
 import { CorruptError, ToolError } from '../../errors.ts';
 import { findFileCause } from '../../input/file-cause.ts';
 import type { OpenedInput } from '../../input/input.ts';
@@ -58,5 +58,5 @@ export async function afterFailedRecovery(
 async function explainFile(damage: ToolError, input: OpenedInput, advise?: Adviser): Promise<unknown> {
   const { name, context } = input;
   const cause = await findFileCause(input, new Pacer({ signal: context.signal }));
-  return await explainInputError(damage, [{ path: name, cause }], context, advise);
+  return await blameInput(damage, [{ path: name, cause }], context, advise);
 }

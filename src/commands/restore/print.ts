@@ -7,7 +7,7 @@ import { INCLUDED_DIRECTORY } from '../../format/archive/entry-name.ts';
 import { type ReportEntry, toRow } from '../../ui/report-entry.ts';
 import type { RestoreResult } from './result.ts';
 import { describeOrigin } from '../../store/schema/origin.ts';
-import { shortenPaths } from '../../ui/print/short-paths.ts';
+import { shortNames } from '../../ui/print/short-paths.ts';
 import { dataLine, labeledLine as line, labeledLines, tookLine, wrapped } from '../../ui/print/text.ts';
 
 /** Returns the text result. */
@@ -51,8 +51,8 @@ export function restoreText(result: RestoreResult, { isVerbose }: { isVerbose: b
       `${humanizeBytes(neededBytes)} needed in ${path}, of ${humanizeBytes(freeBytes)} free`,
     );
   }
-  const shorten = shortenPaths([result.path]);
-  text += labeledLines('note', result.notes, shorten) + labeledLines('warning', result.warnings, shorten);
+  const audience = { names: shortNames([result.path]) };
+  text += labeledLines('note', result.notes, audience) + labeledLines('warning', result.warnings, audience);
   if (isVerbose) text += tookLine(result.tookMs);
   for (const [i, step] of result.steps.entries()) {
     text += (i === 0 ? 'next steps (stop if a command fails)\n' : '') + wrapped(`  ${i + 1}. `, step.text);

@@ -78,7 +78,7 @@ export interface RestoreCommandLine {
   /** A flag of etcdutl that is only logged. */
   initialMemoryMapSizeBytes: number | undefined;
   /** Returns the command line, for a hint that adds a flag to it. */
-  repeat(until: Until | undefined): ShellText;
+  repeat(): ShellText;
 }
 
 /** The settings that only a command passes: `restore` itself, or one that is built from it. */

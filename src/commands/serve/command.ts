@@ -43,9 +43,9 @@ async function run(call: CommandCall): Promise<void> {
     await serveWith(startServer, call);
   } catch (error) {
     if (call.style.compat) throw error;
-    const { explainInputError } = await import('../../check/input-error.ts');
+    const { blameInput } = await import('../../check/input-error.ts');
     const inputs = call.operands.map((path) => ({ path, walDir: call.given.get('wal-dir') }));
-    throw await explainInputError(error, inputs, plainContext());
+    throw await blameInput(error, inputs, plainContext());
   }
 }
 

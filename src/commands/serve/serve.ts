@@ -1,5 +1,6 @@
 /** Starts the server of `serve` for the library. It reads no variables, handles no signals and prints nothing. */
 import type { PrivateSocket } from '../../base/fs/private-socket.ts';
+import { render } from '../../base/text/render.ts';
 import { Pacer } from '../../base/work/pacer.ts';
 import type { Log } from '../../context.ts';
 import { SERVE_FLAGS, type ServeFlag } from '../../host/settings/flags.ts';
@@ -7,7 +8,7 @@ import type { ServerLog } from '../../server/log.ts';
 import { startServer } from '../../server/server.ts';
 import { readLibraryOptions } from '../../ui/call.ts';
 import type { Flags } from '../../ui/flags.ts';
-import { type CamelCase, type RunOptions, withOptionNames } from '../../ui/options.ts';
+import { type CamelCase, listOptionNames, type RunOptions } from '../../ui/options.ts';
 import { ACCESS_FLAGS } from '../../ui/shared-flags.ts';
 import { buildConfig, makeDefaultSocket } from './config.ts';
 import { defaultHost } from './default-host.ts';
@@ -133,7 +134,7 @@ export async function startEmbedded(options: ServeOptions): Promise<Server> {
     return await start(call, collected, socket);
   } catch (error) {
     socket?.remove();
-    throw withOptionNames(error, FLAGS);
+    throw render(error, { optionNames: listOptionNames(FLAGS) });
   }
 }
 

@@ -2,7 +2,6 @@
 import { join } from 'node:path';
 import { onDispose } from '../../base/closing.ts';
 import { TemporaryDirectory } from '../../base/fs/temporary-directory.ts';
-import { DisplayNames } from '../../base/text/display-names.ts';
 import { andMore } from '../../base/text/humanize.ts';
 import { assertAccessible } from '../../check/outcome.ts';
 import type { VerifyReport } from '../../check/report.ts';
@@ -56,9 +55,8 @@ async function verifyRunning(
   await captureDatabase({ ...input, access }, target, context);
   const report = await verify(target, { signal, progress: progress?.('checking the data') });
   assertAccessible(report);
-  const names = new DisplayNames();
-  names.add(target, input.database);
-  return names.withDisplayPaths(report.findings);
+  context.names.add(target, input.database);
+  return report.findings;
 }
 
 async function judgeStopped(

@@ -1,5 +1,6 @@
 /** Formats the result of `verify` as a series of backups: one line or row for each, the notices and the totals. */
 import { escapeControls } from '../../base/text/go-text.ts';
+import { render } from '../../base/text/render.ts';
 import { humanizeBytes, plural, withCommas } from '../../base/text/humanize.ts';
 import { timeText } from '../../base/text/time.ts';
 import { findDataTimeMs, isTooOld } from '../../backups/age.ts';
@@ -7,7 +8,7 @@ import { countsAsDamage } from '../../check/outcome.ts';
 import { inOrderOfTime } from '../../backups/order.ts';
 import { isNamedAsBackup } from '../../backups/layouts.ts';
 import { flagText } from '../../ui/flags.ts';
-import { shortenPaths } from '../../ui/print/short-paths.ts';
+import { shortNames } from '../../ui/print/short-paths.ts';
 import { wrapped } from '../../ui/print/text.ts';
 import type { ReportEntry } from '../../ui/report-entry.ts';
 import type { JudgedText } from '../../ui/print/verdict-colours.ts';
@@ -111,7 +112,7 @@ function describeBackup(input: VerifiedInput): string {
 
 function describeProblem({ path, findings, cluster, steps }: VerifiedInput): string {
   const finding = findings.find(countsAsDamage);
-  if (finding) return `${finding.code}: ${shortenPaths([path])(finding.message)}`;
+  if (finding) return `${finding.code}: ${render(finding.message, { names: shortNames([path]) })}`;
   if (cluster) return `not of the cluster at ${cluster.endpoint}: ${cluster.reason}`;
   return steps.map(({ text, commands }) => [text, ...commands].join(': ')).join('; ');
 }

@@ -4,6 +4,7 @@
  */
 import { join } from 'node:path';
 import { findingOf } from '../../errors.ts';
+import { render } from '../../base/text/render.ts';
 import type { Metadata } from '../../format/proto/memberpb.ts';
 import type { HardState } from '../../format/proto/raftpb.ts';
 import type { Position } from '../../format/wal/reader.ts';
@@ -159,7 +160,7 @@ export async function dumpRecords(
     let decoded: EntryContent | undefined;
     const request = (): EntryContent | undefined => (decoded ??= decodeRequest(content));
     if (types.length > 0 && !(request() && hasType(request()!, types))) return true;
-    return onItem({ record, content, request, at: input.withDisplayPaths(at), number, lastIndex });
+    return onItem({ record, content, request, at: render(at, input.context), number, lastIndex });
   });
   return end?.verdict !== 'torn' && end?.verdict !== 'corrupt';
 }

@@ -5,11 +5,12 @@
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Source } from '../../base/fs/source.ts';
+import { render } from '../../base/text/render.ts';
 import { makeTemporaryDirectory } from '../../base/fs/temporary-directory.ts';
 import { Pacer } from '../../base/work/pacer.ts';
 import { checkSize } from '../../check/database.ts';
 import { throwDamage, UsageError, type Finding } from '../../errors.ts';
-import { plainContext } from '../../context.ts';
+import { plainContext, renderingContext } from '../../context.ts';
 import { inputDisplayName, type OpenedInput, openInput } from '../../input/input.ts';
 import { readWalOwner } from '../../datadir/identity.ts';
 import { readTakenAtMs } from '../../input/taken-at.ts';
@@ -72,7 +73,7 @@ export async function openMountable(
   const { path, walDir, identities, networkTimeoutMs } = target;
   const until = requestedPoint(target);
   const notice = (line: string): void => log.info({ path }, line);
-  const context = plainContext({ log, disk, signal, notice, identities, networkTimeoutMs });
+  const context = renderingContext(plainContext({ log, disk, signal, notice, identities, networkTimeoutMs }));
   const input = await openInput(path, { walDir, takesNewest: until !== undefined }, context);
   const pacer = new Pacer({ signal });
   const backups = target.backups ?? (input.name === inputDisplayName(path) ? undefined : path);
@@ -83,8 +84,7 @@ export async function openMountable(
     if (stopped !== input) notice(`etcd is running on ${input.name}, so a copy is served`);
     assertStopped(stopped);
     input.assertSound();
-    const warn = ({ message, code }: Finding): void =>
-      log.warn({ path, code }, context.names.withDisplayPaths(message));
+    const warn = ({ message, code }: Finding): void => context.log.warn({ path, code }, message);
     input.damage.forEach(warn);
     const { ignoreClusterId, emulate: targetVersion } = config;
     const hasWal = stopped.files.walDir !== undefined;
@@ -116,7 +116,7 @@ export async function openMountable(
     return { input, database: { ...database, close: () => held.dispose() }, member, revision };
   } catch (error) {
     held.dispose();
-    throw input.withDisplayPaths(error);
+    throw render(error, context);
   }
 }
 
@@ -155,7 +155,7 @@ export async function startMount(
     return await mount(options, mountable, context);
   } catch (error) {
     mountable.database.close();
-    throw mountable.input.withDisplayPaths(error);
+    throw render(error, mountable.input.context);
   }
 }
 
@@ -178,7 +178,7 @@ async function mount(
   const pacer = new Pacer({ signal });
   const began = performance.now();
   const { warnings = [], notes = [] } = member ?? {};
-  for (const line of warnings) log.warn({ path: target.path }, input.withDisplayPaths(line));
+  for (const line of warnings) input.context.log.warn({ path: target.path }, line);
   for (const line of notes) log.info({ path: target.path }, line);
   const last = member?.rows ?? new BoltView(database.source);
   const segments = member?.wal?.segments ?? [];

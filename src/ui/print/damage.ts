@@ -1,12 +1,13 @@
 /** Prints findings to stderr while a command prints the readable data. */
 import { withCommas } from '../../base/text/humanize.ts';
+import { render } from '../../base/text/render.ts';
 import { argument, sh, type ShellText } from '../../base/text/shell.ts';
 import { countsAsDamage } from '../../check/outcome.ts';
 import { affectedBy, describeWhere, type ErrorCode, type Finding, type FindingSink } from '../../errors.ts';
 import type { ExitStatus } from '../exit.ts';
 import { writeError } from '../output.ts';
 import { step } from '../../base/text/step.ts';
-import { hasLongName, shortenPaths, shortenRepeats } from './short-paths.ts';
+import { hasLongName, shortNames } from './short-paths.ts';
 import { hintLines, wrapped } from './text.ts';
 
 /** Maximum number of notes printed for one code. Other findings are printed once. The rest are counted. */
@@ -43,10 +44,12 @@ export class DamageReport {
   #hasDamagedFile = false;
   /** Whether the SHA-256 shows a change, which can lie in any value. */
   #hasChangedByte = false;
+  readonly #inputFlags: ShellText;
   readonly #nameInput: (operand: string) => string;
 
   /** `nameInput` returns the file that was read for an operand, such as the newest backup of a folder. */
-  constructor(nameInput = (operand: string): string => operand) {
+  constructor({ inputFlags }: { inputFlags: ShellText }, nameInput = (operand: string): string => operand) {
+    this.#inputFlags = inputFlags;
     this.#nameInput = nameInput;
   }
 
@@ -69,11 +72,12 @@ export class DamageReport {
 
   /** Returns the message with its location. A long file name is whole only where it is first named. */
   #place({ message, where }: Finding): string {
-    const text = shortenPaths([...this.#namedFiles])(`${message} [${describeWhere(where)}]`);
+    const text = render(`${message} [${describeWhere(where)}]`, { names: shortNames([...this.#namedFiles]) });
     if (where.file === undefined) return text;
     // Another input can have a file with the same short name, such as `member/snap/db`.
     if (hasLongName(where.file)) this.#namedFiles.add(where.file);
-    return shortenRepeats(text, where.file);
+    const end = text.indexOf(where.file) + where.file.length;
+    return text.slice(0, end) + render(text.slice(end), { names: shortNames([where.file]) });
   }
 
   /** Returns the sentence for an empty list. After damage, the list may not be empty in the file. */
@@ -90,7 +94,7 @@ export class DamageReport {
     if (this.#damageCount === 0) return 'good';
     if (this.#damageCount === this.#doubtCount) return 'damage';
     const shown = `only the readable data was shown${this.#hasChangedByte ? ', and it may be wrong' : ''}`;
-    const command = sh`etcdkit ${check} ${[paths].flat().map(this.#nameInput).map(argument)}`;
+    const command = sh`etcdkit ${check} ${[paths].flat().map(this.#nameInput).map(argument)}${this.#inputFlags}`;
     const canCheck = check !== '' && this.#hasDamagedFile;
     writeError(hintLines(canCheck ? step(`${shown}; to see all damage`, command) : shown));
     return this.#unsupportedCount === this.#damageCount ? 'unsupported' : 'damage';

@@ -1,10 +1,11 @@
 /** Formats findings: each with its code, or grouped for a tired reader. */
 import { basename, relative } from 'node:path';
 import { plural } from '../../base/text/humanize.ts';
+import { render } from '../../base/text/render.ts';
 import { describeCode, describeWhere, type ErrorCode } from '../../errors.ts';
 import type { FindingJson } from '../report-entry.ts';
 import { hintSteps } from '../../base/text/step.ts';
-import { shortenPaths } from './short-paths.ts';
+import { shortNames } from './short-paths.ts';
 import { hintLines, labeledLine } from './text.ts';
 
 const SHOWN_PAGES = 3;
@@ -21,7 +22,7 @@ function placedMessage({ message, where }: FindingJson, path: string): string {
     ...(offset !== null && { offset }),
     ...(inside && { file: inside.startsWith('..') ? file : inside }),
   });
-  return shortenPaths([path])(place ? `${message} [${place}]` : message);
+  return render(place ? `${message} [${place}]` : message, { names: shortNames([path]) });
 }
 
 /** Formats one finding with its location and hint. */

@@ -3,9 +3,9 @@
  * stands alone on its line, so that it can be copied.
  */
 import { escapeControls } from '../../base/text/go-text.ts';
-import { sh, type ShellText } from '../../base/text/shell.ts';
+import { type Audience, render } from '../../base/text/render.ts';
+import type { ShellText } from '../../base/text/shell.ts';
 import { type Hint, listSteps, type Sentence, step, type Step, toSteps } from '../../base/text/step.ts';
-import type { Shorten } from './short-paths.ts';
 
 const WIDTH_MAX = 100;
 /** On a narrower terminal, the labels of a report would leave no room for its text. */
@@ -63,9 +63,9 @@ export function labeledLine(label: string, sentence: Sentence): string {
 }
 
 /** Formats a list of a result, such as its warnings, with the same label for each item. */
-export function labeledLines(label: string, texts: readonly string[], shorten?: Shorten): string {
+export function labeledLines(label: string, texts: readonly string[], audience?: Audience): string {
   return listSteps(texts)
-    .map((sentence) => labeledLine(label, { ...sentence, text: shorten?.(sentence.text) ?? sentence.text }))
+    .map((sentence) => labeledLine(label, { ...sentence, text: render(sentence.text, audience) }))
     .join('');
 }
 
@@ -94,24 +94,11 @@ export function nextStepLines({ text, commands }: Step): string {
   return sentenceLines('', { text: sentence + end, commands }, 2);
 }
 
-let inputFlags = sh``;
-
-/** Sets the flags without which the commands in hints could not read the inputs, such as ` --identity key.txt`. */
-export function setInputFlags(flags: ShellText): void {
-  inputFlags = flags;
-}
-
-function withInputFlags(command: string): string {
-  return /^etcdkit (?!ctl )/.test(command) && !command.includes(inputFlags) ? command + inputFlags : command;
-}
-
 /** Formats the hint of an error or a finding. */
 export function hintLines(hint: Hint, indent = 2): string {
   const start = `${' '.repeat(indent)}hint: `;
   return toSteps(hint)
-    .map(({ text, commands }) =>
-      sentenceLines(start, { text, commands: commands.map(withInputFlags) }, indent + 2),
-    )
+    .map((sentence) => sentenceLines(start, sentence, indent + 2))
     .join('');
 }
 

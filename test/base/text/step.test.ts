@@ -3,6 +3,7 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { DisplayNames } from '../../../src/base/text/display-names.ts';
+import { render } from '../../../src/base/text/render.ts';
 import { argument, sh } from '../../../src/base/text/shell.ts';
 import { hintSteps, listSteps, renderList, step } from '../../../src/base/text/step.ts';
 import { findingOf, ToolError } from '../../../src/errors.ts';
@@ -15,7 +16,6 @@ const check = (path: string) => step('check it', sh`etcdkit verify ${argument(pa
 test('renders the documented strings of an error', () => {
   const error = new ToolError('usage', 'x', { hint: ['wait', check('a'), step('or', sh`ls`, sh`df`)] });
   assert.equal(error.hint, 'wait\ncheck it: etcdkit verify a\nor:\n  ls\n  df');
-  assert.deepEqual(error.steps?.[0], { text: 'check it', command: 'etcdkit verify a' });
   assert.equal(new ToolError('usage', 'x', { hint: step('', sh`ls`) }).hint, 'ls');
   assert.equal(new ToolError('usage', 'x', { hint: [] }).hint, undefined);
 });
@@ -24,10 +24,13 @@ test('keeps the commands of a result for its printer, under their display names,
   const names = new DisplayNames();
   names.add('/tmp/unpacked', 'a.gz');
   const error = new ToolError('usage', 'x', { hint: check('/tmp/unpacked') });
-  const result = names.withDisplayPaths({
-    finding: findingJson(findingOf(error)),
-    warnings: renderList([check('/tmp/unpacked')]),
-  });
+  const result = render(
+    {
+      finding: findingJson(findingOf(error)),
+      warnings: renderList([check('/tmp/unpacked')]),
+    },
+    { names },
+  );
   result.warnings.push('late: etcdkit doctor');
   assert.deepEqual(result, JSON.parse(JSON.stringify(result)));
   assert.deepEqual(hintSteps(result.finding), [check('a.gz')]);

@@ -2,13 +2,16 @@ import assert from 'node:assert/strict';
 import { copyFileSync, mkdirSync, truncateSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { test, type TestContext } from 'node:test';
-import { shortenPaths } from '../../../src/ui/print/short-paths.ts';
+import { shortNames } from '../../../src/ui/print/short-paths.ts';
+import { render } from '../../../src/base/text/render.ts';
 import { runCommand } from '../../support/command.ts';
 import { fixture } from '../../support/fixtures.ts';
 import { scratch } from '../../support/scratch.ts';
 
 const NAME = 'etcd-20260302T030000.000Z-000000000000000a-cp1-r6-k4-7b114207.db';
 const FOLDER = '/srv/incidents/2026-03-02/production/eu-west-1/control-plane';
+
+const shortener = (paths: string[]) => (text: string) => render(text, { names: shortNames(paths) });
 
 function truncatedBackup(t: TestContext, name = NAME): string {
   const path = join(scratch(t), name);
@@ -19,14 +22,14 @@ function truncatedBackup(t: TestContext, name = NAME): string {
 }
 
 test('shortens only long paths, and keeps what follows them', () => {
-  const shorten = shortenPaths(['backup.db', NAME, `${FOLDER}/data`]);
+  const shorten = shortener(['backup.db', NAME, `${FOLDER}/data`]);
   assert.equal(shorten(`backup.db is older than ${NAME}`), 'backup.db is older than …-7b114207.db');
   assert.equal(shorten(`${FOLDER}/data/member/wal is cut`), '…/control-plane/data/member/wal is cut');
 });
 
 test('keeps enough of each path to tell the inputs apart', () => {
   const paths = ['cp1', 'cp2'].map((host) => `${FOLDER}/${host}/var/lib/etcd`);
-  assert.equal(shortenPaths(paths)(paths.join(' and ')), '…/cp1/var/lib/etcd and …/cp2/var/lib/etcd');
+  assert.equal(shortener(paths)(paths.join(' and ')), '…/cp1/var/lib/etcd and …/cp2/var/lib/etcd');
 });
 
 test('a reader names a long path once in its findings', async (t) => {
