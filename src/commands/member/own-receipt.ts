@@ -1,5 +1,4 @@
 /** The receipt for the data of this host. */
-import { isDeepStrictEqual } from 'node:util';
 import { Pacer } from '../../base/work/pacer.ts';
 import { countPossibleRevisions } from '../../check/agreement/writes.ts';
 import { findLastWrite } from '../../check/last-write.ts';
@@ -9,7 +8,7 @@ import { readMemberSummary } from '../../datadir/summary.ts';
 import { formatId } from '../../format/ids.ts';
 import { type LocalMember, refusal } from './local-member.ts';
 import { findCurrentData, isEmptyCluster } from './old-data.ts';
-import { type DataEnd, encodeReceipt, parseReceipt, tagOfId, tagOfUrl } from './receipt.ts';
+import { type DataEnd, encodeReceipt, isSameEnd, parseReceipt, tagOfId, tagOfUrl } from './receipt.ts';
 
 const NO_DATA: DataEnd = {
   data: 'none',
@@ -37,21 +36,13 @@ export async function assertOwnReceipt(word: string, member: LocalMember, contex
     );
   const end = await readDataEnd(member, context);
   // An interrupted run has set the data aside already.
-  if (end.data === 'none' || isDeepStrictEqual(identify(end), identify(issued))) return;
+  if (end.data === 'none' || isSameEnd(end, issued)) return;
   throw refusal(
     'replace',
     'its data has changed since the receipt, so the restore may lack writes that this host has',
     'Stop it, and compare both with etcdkit diff. To give those writes up, leave out --stopped.',
   );
 }
-
-/** A start without a quorum can mark an entry as committed, and adds no write. */
-const identify = ({ data, clusterTag, lastWrite }: DataEnd): unknown[] => [
-  data,
-  clusterTag,
-  lastWrite?.index,
-  lastWrite?.digest,
-];
 
 const readUrlTag = ({ model }: LocalMember): number => tagOfUrl(model.facts.settings.peerUrls[0] ?? '');
 

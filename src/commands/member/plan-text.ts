@@ -75,10 +75,12 @@ export function replacePlanText({ name, sourceNames, steps, warnings, notes }: M
   ].join('');
 }
 
-export function replaceText(result: MemberReplaceResult): string {
+export function replaceText(result: MemberReplaceResult, isJoin: boolean): string {
   const { name, memberId, revision } = result;
   if (result.steps.length === 0) {
-    const remedy = 'To replace it anyway, add --copy-from with the name of another member.';
+    const remedy = isJoin
+      ? 'It has joined before.'
+      : 'To replace it anyway, add --copy-from with the name of another member.';
     return (
       wrapped('', `${name} serves in its cluster, so nothing was changed. ${remedy}`) +
       labeledLines('note', result.notes) +

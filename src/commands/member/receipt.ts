@@ -38,6 +38,13 @@ export interface Receipt extends DataEnd {
   timeMs: number;
 }
 
+/** A start without a quorum can mark an entry as committed, and adds no write. */
+export const isSameEnd = (a: DataEnd, b: DataEnd): boolean =>
+  a.data === b.data &&
+  a.clusterTag === b.clusterTag &&
+  a.lastWrite?.index === b.lastWrite?.index &&
+  a.lastWrite?.digest === b.lastWrite?.digest;
+
 export const tagOfUrl = (url: string): number => shortDigest(url, 21);
 
 /** Takes an id in hex. */

@@ -35,7 +35,7 @@ export const memberReplaceCommand = defineOperation({
   callbacks: ['onPlan', 'onConfirm', 'onStep'],
   load: async () => (await import('./replace.ts')).memberReplace,
   inputCount: 0,
-  text: replaceText,
+  text: (result, { flags }) => replaceText(result, flags.stopped !== undefined),
   async run(call, { perform, print }) {
     const dialogue = await openDialogue(call, replacePlanText);
     return print(await perform(dialogue));

@@ -29,7 +29,7 @@ import type { Context } from '../../context.ts';
 import { renderList, step } from '../../base/text/step.ts';
 import { sh } from '../../base/text/shell.ts';
 import { readForEdit, writeFiles } from './host-files.ts';
-import { carryOut, gateRefusal, LocalMember } from './local-member.ts';
+import { carryOut, gateRefusal, LocalMember, refusal } from './local-member.ts';
 import { assertOwnReceipt } from './own-receipt.ts';
 import { parseReceipt, tagOfId } from './receipt.ts';
 import {
@@ -48,6 +48,10 @@ const UNDO_AFTER_MS = 30_000;
 const TRANSIENT_NEEDS: readonly NeedName[] = ['observed', 'onlyCopy', 'othersServe', 'othersAgree'];
 /** If one of these steps fails, the old member can start again. */
 const REVERSIBLE_STEPS: readonly ReplaceStepId[] = ['set-join', 'remove'];
+
+/** A second restore could split the cluster. */
+const AWAIT_RESTORE =
+  'A join needs the restored member. Run member restore on its host first, or bring that host back. If it runs, follow etcdkit doctor there.';
 
 interface ApiMember {
   id: bigint;
@@ -98,6 +102,8 @@ class Replacement {
     if (ids.includes('stop')) await this.#assertReceipt();
     // A member that seems sound may only not have been compared, so the others must be fit in any case.
     const unmet = findRefusal(model, this.#options);
+    if (unmet?.need === 'othersServe' && this.#options.stopped !== undefined)
+      throw refusal('replace', unmet.reason, AWAIT_RESTORE);
     if (unmet) throw gateRefusal('replace', unmet, model);
     // Only the full look of a plan can show damage to the data that a second run starts.
     if (ids[0] === 'start') this.#member.assertAllowed('start');
@@ -174,9 +180,12 @@ class Replacement {
     const { facts, serving, entry } = model;
     const types = statusesOf(model).flatMap((status) => status.alarms.map(({ type }) => type.toUpperCase()));
     const alarms = [...new Set(types)];
-    // The plan of the restore has said what a host with a receipt gives up.
-    const mayLose = ids.includes('stop') && this.#options.stopped === undefined;
-    const loss = (mayLose && NEEDS.nothingLost(model)) || earlierLoss;
+    const loss = (ids.includes('stop') && NEEDS.nothingLost(model)) || earlierLoss;
+    // This host cannot see whether the restore was given its receipt.
+    const lossText =
+      this.#options.stopped === undefined
+        ? `writes of this member may be given up: ${loss}`
+        : 'unless member restore was given this receipt, writes of this member may be given up';
     return {
       name: facts.settings.name,
       memberId: entry?.id ?? null,
@@ -187,7 +196,7 @@ class Replacement {
       keptPaths: this.#member.keptPaths,
       alarms,
       warnings: renderList([
-        ...(loss === null ? [] : [`writes of this member may be given up: ${loss}`]),
+        ...(loss === null ? [] : [lossText]),
         ...alarms.map((alarm) => step(`alarm ${alarm} is active; afterwards, run`, sh`etcdkit doctor`)),
       ]),
       notes: describeUncompared(model),

@@ -59,6 +59,8 @@ export async function restoreAlone(
   const files = typeof input === 'string' ? undefined : copy ? toFiles(copy.path) : input;
   const old = files ?? findOldData(dataPlaceOf(member.host));
   const owner = member.owner ?? readOwner(join(dataPlaceOf(member.host).dataDir, MEMBER_DIRECTORY));
+  // Data that an earlier command has set aside does not show where the cluster ended.
+  const ownEnd = findCurrentData(member) ? [] : [undefined];
   let source!: SourceFacts;
   const result = await restoreCommand.callWithin(
     files?.memberDir ?? (input as string),
@@ -74,7 +76,7 @@ export async function restoreAlone(
         versionMax: knownVersion(`3.${minor}`),
         forMember: {
           old: old && { path: old.memberDir, walDir: findSeparateWal(old) },
-          stoppedRevisions: receipts.map(({ revision }) => revision),
+          stoppedRevisions: [...ownEnd, ...receipts.map(({ revision }) => revision)],
           onSource: (facts) => (source = facts),
         },
       },

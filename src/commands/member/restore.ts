@@ -14,6 +14,7 @@ import { describeLeasedKeys } from '../../check/leases.ts';
 import type { Context } from '../../context.ts';
 import type { SourceRecord } from '../../datadir/source-record.ts';
 import { readMemberSummary } from '../../datadir/summary.ts';
+import { RefusedError } from '../../errors.ts';
 import type { Member } from '../../format/proto/member-json.ts';
 import { describeOtherCa, hasOtherCa, readApiServerKeys } from '../../host/api-server-files.ts';
 import { KEPT_PREFIX } from '../../host/doctor/gather/nearby.ts';
@@ -34,16 +35,19 @@ import { assertHostReady, assertQuota, assertRoomFor, readRestoredDirectory } fr
 import { Installation } from './install.ts';
 import { carryOut, LocalMember, refusal } from './local-member.ts';
 import { countOldMembers, findCurrentData, isEmptyCluster, type OldFiles } from './old-data.ts';
-import { parseReceipt } from './receipt.ts';
+import { isSameEnd, parseReceipt } from './receipt.ts';
 import { compareOldData } from './rescue-check.ts';
 import { restoreAlone, type RestoredData, stagingPathOf } from './restore-data.ts';
 import {
   accountFor,
   type Accounts,
   assertSilent,
+  assertStillStopped,
   describeGivenUp,
+  describeGone,
   judgeRescue,
   missingReceipts,
+  type StoppedMember,
 } from './stopped-members.ts';
 import type { MemberRestoreOptions, MemberRestorePlan, MemberRestoreResult, MemberStep } from './types.ts';
 
@@ -71,7 +75,7 @@ class Restoration {
   readonly #context: Context;
   /** The backup, as the records name it. */
   readonly #path: string | undefined;
-  #accounts: Accounts = { stopped: [], missing: [] };
+  #accounts: Accounts = { stopped: [], missing: [], goneNames: [] };
   #oldPeers: readonly Member[] = [];
   /** The dry run of the plan. A confirmation does not repeat it. */
   #checked: RestoredData | undefined;
@@ -105,10 +109,19 @@ class Restoration {
     if (source !== (this.#path ?? '') || !(isUnfinished || (hasSameReceipts && awaited.length > 0)))
       return undefined;
     await member.look({ further: awaited.flatMap(({ peerUrls }) => peerUrls) });
+    const unjoined = listUnjoined(awaited, member.model.members);
+    if (!isUnfinished && unjoined.length === 0)
+      throw new RefusedError(
+        'member.refused',
+        'nothing was restored: this command has run before, and all hosts have joined',
+        {
+          hint: 'to restore again, run etcdkit member stop on the other hosts, and pass their new receipts',
+        },
+      );
     const steps = (await isStarted(member)) ? [] : [START_STEP];
     if (steps.length > 0) member.assertAllowed('start');
     const notes = ['this command has restored the member before'];
-    const joinSteps = this.#describeJoins(listUnjoined(awaited, member.model.members), facts.store.hasUsers);
+    const joinSteps = this.#describeJoins(unjoined, facts.store.hasUsers);
     return { ...describePlan(member, steps, { notes }), joinSteps };
   }
 
@@ -119,7 +132,7 @@ class Restoration {
     member.assertAllowed(typeof input === 'string' ? 'install' : 'rescue-here', 'restore');
     const data = (this.#checked ??= await this.#restore(input, { isDryRun: true }));
     await this.#account(data.source);
-    const { stopped, missing } = this.#accounts;
+    const { stopped, missing, goneNames } = this.#accounts;
     const { result, isAuthEnabled } = data;
     const hasJoins = stopped.length + missing.length > 0;
     if (hasJoins && runsInContainer(member.host))
@@ -137,13 +150,14 @@ class Restoration {
     const { warnings, notes } = await this.#describeLoss(data);
     if (member.host.kind === 'kubeadm' && hasOtherCa(member.host.root, result.kubernetes ?? undefined))
       warnings.push(describeOtherCa(member.host.root));
-    const allWarnings = renderList([...listSteps(result.warnings), ...warnings]);
+    const allWarnings = renderList([...listSteps(result.warnings), ...warnings, ...describeGone(goneNames)]);
     const users = isAuthEnabled && hasJoins ? [USERS_NOTE] : [];
     if (missing.length > 0) {
       for (const warning of allWarnings) this.#context.notice?.(`Warning: ${warning}`);
       throw missingReceipts(missing, this.#repeat(), users);
     }
     assertSilent(this.#oldPeers, member.model.facts);
+    assertStillStopped(stopped, member.model.facts);
     const plan = describePlan(member, this.#listSteps(data), {
       notes: [...notes, ...describeLeasedKeys(result.leasedKeyCount), ...users],
       warnings: allWarnings,
@@ -188,7 +202,17 @@ class Restoration {
   }
 
   #judgeReceipts({ source, places }: RestoredData): string[] {
-    return source.isRescue ? judgeRescue(this.#accounts.stopped, places, this.#options.acceptLoss) : [];
+    if (!source.isRescue) return [];
+    const { stopped } = this.#accounts;
+    const { host, model } = this.#member;
+    // The restore that has made this cluster has judged the data of the hosts that have not joined yet.
+    const judged = (readRestoreRecord(host, model.facts.store.clusterId)?.awaited ?? []).map(({ receipt }) =>
+      parseReceipt(receipt),
+    );
+    const wasJudged = ({ parsed }: StoppedMember): boolean =>
+      judged.some((known) => known.urlTag === parsed.urlTag && isSameEnd(known, parsed));
+    const current = places.map((place, at) => (wasJudged(stopped[at]!) ? 'kept' : place));
+    return judgeRescue(stopped, current, this.#options.acceptLoss);
   }
 
   /** The plan of a backup always says what is given up, or that this is unknown. */

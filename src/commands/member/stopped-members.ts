@@ -25,6 +25,8 @@ export interface Accounts {
   stopped: StoppedMember[];
   /** The old members that have neither a receipt nor `gone`. */
   missing: Member[];
+  /** The names of the old members that the operator has called gone. */
+  goneNames: string[];
 }
 
 interface Claims {
@@ -61,7 +63,7 @@ export function accountFor(old: OldCluster, { stopped: words, gone }: Claims, fa
       throw refusal(
         'restore',
         `the receipt of ${parsed.name} is of another cluster; ${others}`,
-        'Leave it out. Afterwards, that host can join with etcdkit member replace --copy-from NAME.',
+        'Leave it out. If you have stopped that host by mistake, run etcdkit member start there.',
       );
     if (member && isGone(member))
       throw new UsageError('usage', `${labelOf(member)} has a receipt, so --gone cannot name it too`);
@@ -83,7 +85,7 @@ export function accountFor(old: OldCluster, { stopped: words, gone }: Claims, fa
   const missing = old.peers
     .toSorted((a, b) => a.name.localeCompare(b.name))
     .filter((member) => !stopped.has(member) && !isGone(member) && hasRun(member));
-  return { stopped: [...stopped.values()], missing };
+  return { stopped: [...stopped.values()], missing, goneNames: old.peers.filter(isGone).map(labelOf) };
 }
 
 function assertCurrent({ name, urlTag, timeMs }: Receipt, { settings }: DoctorFacts): void {
@@ -106,6 +108,25 @@ export function assertSilent(old: readonly Member[], { peers }: DoctorFacts): vo
     `${listed?.name || running.url} still runs: ${running.url} answers`,
     'Run etcdkit member stop on its host, and pass the receipt that this prints.',
   );
+}
+
+/** Throws `member.refused` for a receipt whose host is out of reach. That host can have started or restored a cluster since. */
+export function assertStillStopped(stopped: readonly StoppedMember[], { peers }: DoctorFacts): void {
+  const isClosed = (url: string): boolean => peers.some((peer) => peer.url === url && peer.isRefused);
+  const unseen = stopped.find(({ peerUrls }) => peerUrls.length > 0 && !peerUrls.some(isClosed));
+  if (!unseen) return;
+  throw refusal(
+    'restore',
+    `the host of ${unseen.name} is out of reach, so it may have run member restore or member start since its receipt`,
+    `Bring that host back. If it will never start again, pass --gone ${unseen.name} in place of its receipt.`,
+  );
+}
+
+export function describeGone(names: readonly string[]): string[] {
+  if (names.length === 0) return [];
+  return [
+    `the new cluster goes on without ${joinWithAnd(names)}: any later writes there are given up, and etcd must never start there with its old data`,
+  ];
 }
 
 /** Returns the refusal that shows the whole route. `command` is the command line so far. */

@@ -86,6 +86,8 @@ const PEER = z.object({
   url: text,
   /** The result at the peer port. `expired` is a server whose own certificate has expired. */
   reach: z.enum(['answers', 'untrusted', 'expired', 'silent']),
+  /** Whether its host is up, and nothing listens on the peer port. */
+  isRefused: z.optional(z.boolean()),
   /** The failure of either port. */
   problem: z.optional(text),
   clusterId: z.optional(id),

@@ -4,7 +4,7 @@ import { step, type Step } from '../../base/text/step.ts';
 import { SEGMENT_SIZE } from '../../format/wal/layout.ts';
 import { runsInContainer } from '../host.ts';
 import { describeFault } from './causes.ts';
-import type { DoctorFacts } from './facts.ts';
+import type { DoctorFacts, PeerFacts } from './facts.ts';
 import { listMissingJoinSettings } from './join.ts';
 import {
   areAllEqual,
@@ -227,6 +227,8 @@ const GATE: Record<GatedAction | 'finish-join' | 'rescue-here', readonly NeedNam
 };
 
 const ASK_OTHERS = 'Run etcdkit doctor on the other hosts.';
+export const JOIN_ADVICE =
+  'If member restore has run on another host, etcdkit doctor there prints the command with which this host joins. If it prints none, use etcdkit member replace --copy-from NAME.';
 const CHOOSE = 'Decide which data is right, as in "etcdkit runbook corrupt-member".';
 
 /** The needs whose advice begins with {@link ASK_OTHERS}. */
@@ -297,6 +299,11 @@ export function adviceForNeed(need: NeedName, facts: DoctorFacts | undefined): [
         `Set that for ${settingsPlace}, in place of any flag of that name. Run "${recreate}", and try again.`,
       ),
     ];
+  const isOfOtherCluster = ({ clusterId }: PeerFacts): boolean =>
+    ![undefined, facts?.store.clusterId].includes(clusterId);
+  // A new cluster from this member would undo a restore on another host.
+  if (need === 'ownData' && stop?.purpose === 'stop' && facts!.peers.some(isOfOtherCluster))
+    return [step(`${NEED_ADVICE.ownData} ${JOIN_ADVICE}`)];
   const condition = NEW_CLUSTER_CONDITIONS[need];
   // A survivor has later writes than any backup.
   if (need === 'othersServe' && facts?.store.hasKeys === false)

@@ -9,7 +9,7 @@ import { startCommands, stopCommands } from '../service.ts';
 import { type CauseId, CAUSES } from './causes.ts';
 import type { PlannedStep } from './decide.ts';
 import type { DoctorFacts, LocalFix } from './facts.ts';
-import { adviceForNeed, describeGivingUp, type GatedAction } from './gate.ts';
+import { adviceForNeed, describeGivingUp, type GatedAction, JOIN_ADVICE } from './gate.ts';
 import {
   type ClusterModel,
   hasNeverStarted,
@@ -63,9 +63,6 @@ const NEED_LOGIN: ReadonlyArray<PlannedStep['do']> = ['replace', 'update-url', '
 const START_CAUTION =
   'No leader has confirmed the data of this member, so keep it stopped if its cluster was restored or rebuilt without it.';
 
-const ASK_RESTORED_HOST =
-  'If member restore has run on another host, run etcdkit doctor there, which prints the command with which this host joins.';
-
 /** Returns whether this member may have stopped for `member restore` on another host. */
 const mayAwaitJoin = ({ facts }: ClusterModel): boolean =>
   facts.host.stop?.purpose === 'stop' && !facts.isRunning && canRestoreHere(facts);
@@ -111,7 +108,7 @@ function startSteps(model: ClusterModel): Step[] {
   // The restored host may only be down, and two starts would bring the old cluster back.
   if (mayAwaitJoin(model) && peers.length === 0 && absent.length > 0)
     return [
-      step(`No other member answers. ${ASK_RESTORED_HOST}`),
+      step(`No other member answers. ${JOIN_ADVICE}`),
       step(`Only if no host has been restored, undo the stop with "${undo}" on each host.`),
     ];
   const start = control
@@ -423,7 +420,7 @@ function refusalSteps(
   const isLeftOut = mayAwaitJoin(model) && (model.data === 'foreign' || model.data === 'none');
   if (isLeftOut && need === 'nothingLost')
     return [
-      step(`${refusal} ${ASK_RESTORED_HOST}`),
+      step(`${refusal} ${JOIN_ADVICE}`),
       step('Otherwise decide which data is right, as in "etcdkit runbook corrupt-member".'),
     ];
   const [{ text }, ...others] = adviceForNeed(need, model.facts);

@@ -176,6 +176,7 @@ async function describePeer(
   return {
     url,
     reach,
+    ...(failure?.isRefused && { isRefused: true }),
     problem: reach === 'answers' ? problem : distrust ? describeDistrust(distrust) : failure?.reason,
     clusterId: clusterId === undefined ? undefined : formatId(clusterId),
     members: members.map(toListedMember),
