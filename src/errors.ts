@@ -389,6 +389,14 @@ export class ToolError extends Error {
     if (options.affects) this.affects = options.affects;
     if (options.upstream) this.upstream = options.upstream;
   }
+
+  /** The commands in `hint`, each with its words. */
+  get steps(): ReadonlyArray<{ text: string; command: string }> | undefined {
+    const steps = hintSteps(this).flatMap(({ text, commands }) =>
+      commands.map((command) => ({ text, command })),
+    );
+    return steps.length > 0 ? steps : undefined;
+  }
 }
 
 /** The data violates its format. */

@@ -80,8 +80,8 @@ test('advises to unpack an oversized archive before the recovery', async (t) => 
 test('names the damaged one of several backups in an archive', async (t) => {
   const { path, folder } = fileOf(t, tarOf({ 'a.db': BACKUP, 'b.db': WRONG_DIGEST }));
   assert.ok(adviceText((await verifySnapshot(path, {}, context)).next).endsWith(`'${path}/b.db'`));
-  const { findings, next } = await verifySnapshot(`${path}/b.db`, {}, context);
-  assert.ok(render(findings, context)[0]!.hint!.endsWith(`etcdkit recover '${path}/b.db'`));
+  const { findings, next } = render(await verifySnapshot(`${path}/b.db`, {}, context), context);
+  assert.ok(findings[0]!.hint!.endsWith(`etcdkit recover '${path}/b.db'`));
   runPrinted(adviceText(next), folder, 3);
   assert.ok(existsSync(join(folder, 'rescued.db')));
 });

@@ -46,11 +46,11 @@ const PART = new RegExp(
  * Returns a sentence, a result, a finding or an error as the audience must read it. Arrays and plain objects are copied, and
  * an error is modified in place.
  */
-export function render<Message>(message: Message, audience: Audience = {}): Message {
-  if (typeof message === 'string') return renderText(message, 'sentence', audience) as Message;
+export function render<Said>(said: Said, audience: Audience = {}): Said {
+  if (typeof said === 'string') return renderText(said, 'sentence', audience) as Said;
   const isPlain = (audience.names?.isEmpty ?? true) && !audience.inputFlags;
-  if (isPlain && !(message instanceof Error)) return message;
-  return renderValue(message, 'data', audience, new Map()) as Message;
+  if (isPlain && !(said instanceof Error)) return said;
+  return renderValue(said, 'data', audience, new Map()) as Said;
 }
 
 /** `copies` has the objects that are already rendered, so that a shared object stays shared. */

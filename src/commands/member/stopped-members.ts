@@ -112,8 +112,10 @@ export function assertSilent(old: readonly Member[], { peers }: DoctorFacts): vo
 
 /** Throws `member.refused` for a receipt whose host is out of reach. That host can have started or restored a cluster since. */
 export function assertStillStopped(stopped: readonly StoppedMember[], { peers }: DoctorFacts): void {
-  const isClosed = (url: string): boolean => peers.some((peer) => peer.url === url && peer.isRefused);
-  const unseen = stopped.find(({ peerUrls }) => peerUrls.length > 0 && !peerUrls.some(isClosed));
+  const unseen = stopped.find(({ peerUrls }) => {
+    const asked = peers.filter(({ url }) => peerUrls.includes(url));
+    return asked.length > 0 && !asked.some(({ isRefused }) => isRefused);
+  });
   if (!unseen) return;
   throw refusal(
     'restore',

@@ -16,6 +16,7 @@ const check = (path: string) => step('check it', sh`etcdkit verify ${argument(pa
 test('renders the documented strings of an error', () => {
   const error = new ToolError('usage', 'x', { hint: ['wait', check('a'), step('or', sh`ls`, sh`df`)] });
   assert.equal(error.hint, 'wait\ncheck it: etcdkit verify a\nor:\n  ls\n  df');
+  assert.deepEqual(error.steps?.[0], { text: 'check it', command: 'etcdkit verify a' });
   assert.equal(new ToolError('usage', 'x', { hint: step('', sh`ls`) }).hint, 'ls');
   assert.equal(new ToolError('usage', 'x', { hint: [] }).hint, undefined);
 });

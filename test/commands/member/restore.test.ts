@@ -273,7 +273,8 @@ test('refuses while an old member answers, whatever its receipt or --gone says',
 test('refuses a receipt whose host is out of reach, and names the members that are gone', async (t) => {
   const { h1, h2, stopOthers, assertRefused } = await setUp(t);
   const [receipts, ofH2] = [await stopOthers(), await h2.stop()];
-  editFacts(t, ({ peers }) => delete peers.find(({ url }) => url === peerUrlOf(3))!.isRefused);
+  const silent = (number: number) => ({ url: peerUrlOf(number), reach: 'silent' as const, members: [] });
+  editFacts(t, (facts) => (facts.peers = [{ ...silent(2), isRefused: true }, silent(3)]));
   await assertRefused(receipts, /host of h3 is out of reach.*--gone h3/);
   const { stdout } = await h1.run(`restore --stopped ${ofH2} --gone h3 --dry-run`);
   assert.match(stdout, /goes on without h3/);
@@ -281,15 +282,10 @@ test('refuses a receipt whose host is out of reach, and names the members that a
 
 test('takes the clock on a wiped host, although its old data is still beside it', async (t) => {
   const { h1, backup } = await setUp(t);
-  const planRevision = async (): Promise<number> =>
-    Number(
-      /at revision (\d+)/.exec(
-        (await h1.run(`restore ${backup} --gone h2 --gone h3 --dry-run`)).stdout.replaceAll(/\s+/g, ' '),
-      )![1],
-    );
-  assert.equal(await planRevision(), 100_000_002);
   renameSync(join(h1.dataDir, 'member'), join(h1.dataDir, 'member.old-20260101T000000'));
-  assert.ok((await planRevision()) > 2 ** 31);
+  await h1.run(`restore ${backup} --gone h2 --gone h3 --yes`);
+  const { stdout } = await runCommand(['status', h1.dataDir, '--json']);
+  assert.ok(JSON.parse(stdout).revision > 2 ** 31, stdout);
 });
 
 test('a host without data counts the members of its settings and of the backup, and rescues no kept copy', async (t) => {

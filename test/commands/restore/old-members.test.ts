@@ -3,7 +3,6 @@ import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import type { ToolError } from '../../../src/errors.ts';
-import { hintSteps } from '../../../src/base/text/step.ts';
 import { encodeMember, type Member } from '../../../src/format/proto/member-json.ts';
 import { plainContext } from '../../../src/context.ts';
 import type { RestoreRequest } from '../../../src/commands/restore/request.ts';
@@ -112,7 +111,7 @@ test('proposes the members of both the backup and a directory that knows nothing
     await assert.rejects(
       rehearse(t, backup, { skipHashCheck: true, oldDataDir: [dataDir] }),
       (error: ToolError) => {
-        const command = hintSteps(error).flatMap(({ commands }) => commands)[0]!;
+        const { command } = error.steps![0]!;
         return [MEMBER.peerUrls[0]!, 'http://h7:2380'].every((url) => command.includes(url));
       },
     );

@@ -131,7 +131,7 @@ test('prints no start for a stopped member while no other one answers', () => {
   assert.deepEqual(commandsIn(facts), ['etcdkit member start']);
   facts.peers = facts.peers.map(({ url }) => ({ url, reach: 'silent', members: [] }));
   assert.deepEqual(commandsIn(facts), []);
-  assert.match(textOf(facts), /run etcdkit doctor there, .* Only if no host has been restored/);
+  assert.match(textOf(facts), /etcdkit doctor there prints .* Only if no host has been restored/);
 });
 
 test('misses a member until it has joined with a vote, but not after it has left again', () => {

@@ -60,6 +60,7 @@ export const restoreBackup: Scenario = {
     assert.match((await operator.enter(h2, joins[0]!.command)).stdout, /nothing was changed/);
     assert.deepEqual(await restoreFirst(cluster, operator, h1, words), joins.slice(1));
     await expectSuccess(operator, h3, joins[1]!.command);
+    await expectRefusal(operator, h1, words, /nothing was restored/);
   },
 };
 
