@@ -1,9 +1,19 @@
 /** Checks that a list of endpoints leads to one cluster. A wiped first node founds its own, and keeps its endpoint. */
 import type { Client } from './client.ts';
-import { type ErrorCode, ToolError } from '../errors.ts';
+import { type ErrorCode, ToolError, UsageError } from '../errors.ts';
 import { formatId } from '../format/ids.ts';
+import type { MemberMessage } from '../format/proto/cluster-service.ts';
 
 const STATUS_TIMEOUT_MS = 5000;
+
+/** Throws `usage` for the list of `etcd grpc-proxy`, which has the proxy with the id 0 in place of the members. */
+export function assertNoProxy(members: readonly MemberMessage[]): void {
+  const proxy = members.find(({ id }) => id === 0n);
+  if (!proxy) return;
+  throw new UsageError('usage', `${proxy.clientUrls.join()} is a gRPC proxy, which hides the members`, {
+    hint: 'pass the endpoint of a member',
+  });
+}
 
 /**
  * Returns for each endpoint that answers whether it has a leader. Throws `code` if they are of several clusters.

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
+import { sh } from '../../src/base/text/shell.ts';
 import { defragMembers } from '../../src/client/defrag-members.ts';
 import { memberListResponse } from '../../src/format/proto/cluster-service.ts';
 import { ALARM_TYPE, rangeRequest } from '../../src/format/proto/rpcpb.ts';
@@ -65,7 +66,8 @@ async function defragThree(
   const { members } = await client.call('MemberList', {});
   const options = {
     members: only && members.filter(({ id }) => only.includes(id)),
-    isStrict: alarm !== undefined,
+    guard: alarm && { isStrict: true, commandFor: () => sh`defrag` },
+    onWait: () => void outcomes.push('waiting'),
     onLearner: (endpoint: string) => void outcomes.push(`skipped ${urls.indexOf(endpoint) + 1}`),
     onLeaderTurn: moves
       ? (successor?: string) => void outcomes.push(successor ? 'moved' : 'in place')
@@ -115,7 +117,7 @@ test('stops if a defragmentation has no answer', async (t) => {
 test('waits for a member that needs longer to catch up than one read may take', async (t) => {
   assert.deepEqual(await defragThree(t, { leader: () => 1n, failures: { 'read 2': TIMED_OUT } }), {
     calls: 'defrag 2, read 2, read 2, defrag 3, read 3, defrag 1, read 1',
-    outcomes: ['done', 'done', 'done'],
+    outcomes: ['done', 'waiting', 'done', 'done'],
   });
 });
 
@@ -129,7 +131,11 @@ test('stops if a member does not serve afterwards', async (t) => {
       return NO_LEADER;
     },
   };
-  assert.deepEqual((await defragThree(t, { leader: () => 1n, failures })).outcomes, ['done', STOPPED]);
+  assert.deepEqual((await defragThree(t, { leader: () => 1n, failures })).outcomes, [
+    'done',
+    'waiting',
+    STOPPED,
+  ]);
 });
 
 test('moves the leadership to a finished member that is current, or else goes on in place', async (t) => {

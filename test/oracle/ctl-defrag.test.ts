@@ -114,7 +114,7 @@ for (const version of ['3.5', '3.6', '3.7'] as const) {
       await follower.kill();
       const { exitCode, stdout, stderr } = await defrag('--min-free 0 --command-timeout 5s');
       assert.deepEqual([exitCode, urlsIn(stdout, FINISHED)], [1, []]);
-      assert.equal(stderr, `Error: ${follower.endpoint} did not answer, so no member is defragmented\n`);
+      assert.ok(stderr.startsWith(`Error: ${follower.endpoint} cannot read through the quorum`), stderr);
     });
   });
 }

@@ -163,7 +163,7 @@ async function corruptMember(book: Runbook, hosts: Hosts): Promise<void> {
   const keys = await keysOf(others[0]!.etcd);
 
   corrupt.variables['ETCDCTL_ENDPOINTS'] = others.map((host) => host.etcd.endpoint).join(',');
-  await book.run('1a 2a', [corrupt]);
+  await book.run('1a 1b 2a', [corrupt]);
   // A configuration file replaces the variables.
   writeFileSync(join(corrupt.home, 'etcd.yml'), 'data-dir: /etcd\n');
   for (const flags of [

@@ -21,6 +21,8 @@ export interface CtlArguments<F extends Flags> {
 
 /** Arguments of one run of a command that defines the flags `F`. `given` includes the flags that variables set. */
 export interface CtlCall<F extends Flags = typeof CTL_FLAGS> extends CtlArguments<F & typeof CTL_FLAGS> {
+  /** Like `given`, but only the flags of the command line. */
+  typed: ReadonlyMap<string, string>;
   /** `etcdctl` or `etcdkit ctl`. */
   program: string;
   environment: Readonly<Record<string, string | undefined>>;

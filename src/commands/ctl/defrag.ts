@@ -1,6 +1,10 @@
 /** The `defrag` command of `ctl`. */
 import { formatDuration } from '../../base/text/duration.ts';
 import { humanizeBytes } from '../../base/text/humanize.ts';
+import { argument, joinedOption, option, sh, type ShellText } from '../../base/text/shell.ts';
+import { type Hint, step } from '../../base/text/step.ts';
+import { hintLines } from '../../ui/print/text.ts';
+import { ToolError } from '../../errors.ts';
 import { adviseOnAccess } from '../../client/with-client.ts';
 import type { ClusterDefragOptions, MemberDefrag, MemberSize } from '../../client/defrag-members.ts';
 import { contradiction, type Flags, flagText } from '../../ui/flags.ts';
@@ -13,7 +17,7 @@ import type { CtlCall, CtlCommand } from './command.ts';
 import { CTL_EXIT, CtlError, ctlErrorText } from './exit.ts';
 import { explicitTimeoutMs } from './maintenance.ts';
 import { runAsEtcdutl } from './offline.ts';
-import { CTL_FLAGS } from './global-flags.ts';
+import { CLIENT_FLAG_NAMES, CTL_FLAGS, ctlVariable } from './global-flags.ts';
 
 const FLAGS = {
   cluster: { kind: 'boolean', text: 'Defragment every voter, one at a time, and none while it leads' },
@@ -40,9 +44,10 @@ export const DEFRAG_COMMAND: CtlCommand = defineCommand({
   summary: 'Defragment the database of each endpoint',
   detail: [
     'Run it from one host, after a verified backup: it blocks each member, and can end one that has a damaged page.',
-    'With --cluster, it waits until each member has caught up. It takes the leader last, and first moves the leadership to a finished voter, so that the clients of the other members keep their leases. Under the name etcdctl, the leadership stays.',
-    'With --min-free or --dry-run, it prints the size and free share of each member. Before each member, it then checks that every voter reads through the quorum and that the alarm CORRUPT is not active; NOSPACE is no obstacle. It stops at the first failure, and exits with 0 if there is nothing to do.',
-    'Without these flags, it reports a member that does not answer, goes on with the others, and exits with 1.',
+    'With --cluster, it checks before each member that the other voters serve as a quorum, and that the alarm CORRUPT is not active. A cluster of one or two voters is not checked. Under NOSPACE, a refusal prints the command for each voter that serves.',
+    'It waits until each member has caught up. It takes the leader last, and first moves the leadership to a finished voter, so that the clients of the other members keep their leases. If the members advertise one URL, pass the address of each as --endpoints.',
+    'With --min-free or --dry-run, it prints the size and free share of each member. Every voter must then serve, in a cluster of any size. It stops at the first failure, and exits with 0 if there is nothing to do.',
+    'Without these flags, it reports a member that does not answer, goes on if the check passes, and exits with 1. Under the name etcdctl, it then checks nothing. The leadership always stays under that name.',
   ],
   operands: { usage: '', min: 0, max: 0 },
   flags: FLAGS,
@@ -63,6 +68,11 @@ interface DefragLog {
   write: (line: string) => void;
   outcomes: MemberDefrag[];
 }
+
+const LEARNER_STEP = step(
+  'to shrink a learner, stop its etcd, and run this on its host, with its data directory',
+  sh`etcdkit defrag --data-dir DIR`,
+);
 
 async function run(call: DefragCall): Promise<number> {
   const { output, 'write-out': format } = call.flags;
@@ -111,33 +121,55 @@ function clusterOptions(call: DefragCall, { write }: DefragLog): ClusterDefragOp
         : `Moved the leadership to etcd member[${successor}]\n`,
     );
   const onLearner = (endpoint: string): void =>
-    write(`Skipped etcd member[${endpoint}], because etcd does not defragment a learner\n`);
+    write(
+      `Skipped etcd member[${endpoint}], because etcd does not defragment a learner\n${hintLines(LEARNER_STEP)}`,
+    );
+  const onWait = (endpoint: string): void =>
+    write(`Waiting until etcd member[${endpoint}] serves reads again\n`);
+  const guard = { isStrict: false, commandFor: (endpoint: string) => commandFor(call, endpoint) };
   return {
     timeoutMs: explicitTimeoutMs(call),
-    ...(call.program !== 'etcdctl' && { onLeaderTurn, onLearner }),
+    ...(call.program !== 'etcdctl' && { guard, onLeaderTurn, onLearner, onWait }),
   };
+}
+
+/** Returns the command that defragments one endpoint, with the connection of this call, but without its password. */
+function commandFor({ typed, environment, flags }: DefragCall, endpoint: string): ShellText {
+  const settings = new Map([['command-timeout', '10m'], ...typed]).set('endpoints', endpoint);
+  if (typed.has('user'))
+    settings.set('user', typed.has('password') ? flags.user! : flags.user!.split(':')[0]!);
+  if (flags['discovery-srv']) settings.set('discovery-srv', '');
+  const [variables, options]: [ShellText[], ShellText[]] = [[], []];
+  for (const [name, value] of settings) {
+    if (name === 'password' || !CLIENT_FLAG_NAMES.includes(name)) continue;
+    const variable = ctlVariable(name);
+    // A flag conflicts with its variable, except beside --host.
+    if (variable in environment && !flags.host) variables.push(sh`${argument(variable)}=${argument(value)}`);
+    else options.push(name === 'host' && flags.host ? option(name) : joinedOption(name, value));
+  }
+  return sh`${[variables, sh`etcdkit ctl`, options]} defrag`;
 }
 
 async function defragIfWorthwhile(call: DefragCall, log: DefragLog): Promise<number> {
   const minimum = readMinimum(call);
   const client = await call.client({ defersLogin: true });
-  const { assertHealthy, defragMembers, measureMembers } = await import('../../client/defrag-members.ts');
+  const { assertCanSpare, defragMembers, measureMembers } = await import('../../client/defrag-members.ts');
   const sizes = await measureMembers(client);
   for (const size of sizes) log.write(sizeLine(size, minimum));
+  const guard = { isStrict: true, commandFor: (endpoint: string) => commandFor(call, endpoint) };
   const unknown = sizes.find((size) => 'error' in size && !size.member.isLearner);
-  if (unknown)
-    throw new CtlError('failed', `${unknown.endpoint} did not answer, so no member is defragmented`);
+  if (unknown) {
+    // That check has the advice. It passes only if the member has returned meanwhile.
+    await assertCanSpare(client, unknown.member, guard);
+    throw new CtlError('failed', `the size of ${unknown.endpoint} is unknown, so no member is defragmented`);
+  }
 
   const members = sizes.filter((size) => isDue(size, minimum)).map(({ member }) => member);
   if (members.length === 0) log.write('Nothing to defragment\n');
   else if (!call.flags['dry-run'])
-    return printOutcomes(
-      defragMembers(client, { ...clusterOptions(call, log), members, isStrict: true }),
-      log,
-      call,
-    );
+    return printOutcomes(defragMembers(client, { ...clusterOptions(call, log), members, guard }), log, call);
   else {
-    await assertHealthy(client);
+    await assertCanSpare(client, members[0]!, guard);
     log.write(`Would defragment ${members.length} of ${sizes.length} members\n`);
   }
   return CTL_EXIT.good;
@@ -180,7 +212,8 @@ function sizeLine(size: MemberSize, minimum: Minimum): string {
   const skipped = isDue(size, minimum)
     ? ''
     : `, skipped (${size.member.isLearner ? 'a learner' : `below ${least}`})`;
-  return `${name}: ${humanizeBytes(size.sizeBytes)}, ${free} free${skipped}\n`;
+  const hint = size.member.isLearner ? hintLines(LEARNER_STEP) : '';
+  return `${name}: ${humanizeBytes(size.sizeBytes)}, ${free} free${skipped}\n${hint}`;
 }
 
 /** Prints each outcome as it arrives. Returns the exit code. */
@@ -197,9 +230,14 @@ async function printOutcomes(
     log.outcomes.push(outcome);
   }
   const errors = log.outcomes.flatMap(({ error }) => error ?? []);
-  const hint = program === 'etcdctl' ? undefined : errors.map(adviseOnAccess).find(Boolean);
-  if (hint) writeError(`  hint: ${hint}\n`);
+  const hint = program === 'etcdctl' ? undefined : errors.map(adviseOnFailure).find(Boolean);
+  if (hint) writeError(hintLines(hint));
   return errors.length > 0 ? CTL_EXIT.failed : CTL_EXIT.good;
+}
+
+function adviseOnFailure(error: Error): Hint | undefined {
+  if (error.message.includes('not supported for learner')) return LEARNER_STEP;
+  return (error instanceof ToolError && error.hint) || adviseOnAccess(error);
 }
 
 export function defragGauges(hasPassed: boolean, outcomes: readonly MemberDefrag[]): Gauge[] {

@@ -80,7 +80,8 @@ export async function runCtl(invocation: CtlInvocation, program: string): Promis
     if (isDebug) printSettings(args);
     checkCtlOperands(command.operands, args.operands);
     return (
-      (await runWithClient(command, args, { ...invocation, environment, host }, program)) ?? CTL_EXIT.good
+      (await runWithClient(command, args, { ...invocation, environment, host, typed: given }, program)) ??
+      CTL_EXIT.good
     );
   } catch (error) {
     writeError(
@@ -116,7 +117,13 @@ function hostAsFlags(
 async function runWithClient(
   command: CtlCommand,
   args: Arguments,
-  { environment, stdin: stream, run, host }: CtlInvocation & { host: HostConnection | undefined },
+  {
+    environment,
+    stdin: stream,
+    run,
+    host,
+    typed,
+  }: CtlInvocation & Pick<CtlCall, 'typed'> & { host: HostConnection | undefined },
   program: string,
 ): Promise<number | void> {
   const { flags } = args;
@@ -127,6 +134,7 @@ async function runWithClient(
   let opening: Promise<Client> | undefined;
   const call: CtlCall = {
     ...args,
+    typed,
     program,
     environment,
     stdin,

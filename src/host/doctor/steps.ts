@@ -11,6 +11,7 @@ import type { PlannedStep } from './decide.ts';
 import type { DoctorFacts, LocalFix } from './facts.ts';
 import { adviceForNeed, describeGivingUp, type GatedAction, JOIN_ADVICE } from './gate.ts';
 import {
+  canLoseVoter,
   type ClusterModel,
   hasNeverStarted,
   hasUsers,
@@ -62,6 +63,9 @@ const NEED_LOGIN: ReadonlyArray<PlannedStep['do']> = ['replace', 'update-url', '
 
 const START_CAUTION =
   'No leader has confirmed the data of this member, so keep it stopped if its cluster was restored or rebuilt without it.';
+
+const NO_SPARE_FOR_SHRINK =
+  'If you can, first bring back the voter that does not serve. Without it, a member that has a damaged page can crash at the next step, which would end the quorum. So defrag --cluster refuses, and prints the command for each voter.';
 
 /** Returns whether this member may have stopped for `member restore` on another host. */
 const mayAwaitJoin = ({ facts }: ClusterModel): boolean =>
@@ -250,8 +254,14 @@ function shrinkSteps(model: ClusterModel): Step[] {
   );
   if (doAllServe && learners.length === 0)
     return [step(`${work} and clear the alarm. ${pause}`, ...commands, disarm)];
-  const rest = doAllServe ? 'one voter at a time' : 'and ignore the failure at a member that does not serve';
-  return [step(`${work} ${rest}. ${pause}`, ...commands), ...learners, step('Clear the alarm', disarm)];
+  const isAtRisk = !doAllServe && !canLoseVoter(model);
+  const ignored = doAllServe || isAtRisk ? '' : ', and ignore the failure at a member that does not serve';
+  return [
+    ...(isAtRisk ? [step(NO_SPARE_FOR_SHRINK)] : []),
+    step(`${work} one voter at a time${ignored}. ${pause}`, ...commands),
+    ...learners,
+    step('Clear the alarm', disarm),
+  ];
 }
 
 const ACTIONS: Record<GatedAction | 'check-again', (model: ClusterModel) => Step[]> = {

@@ -220,3 +220,26 @@ test('rejects facts of another shape without quoting them', () => {
   for (const [text, message] of Object.entries(messages))
     assert.throws(() => parseFacts(text, 'f'), { code: 'usage', message });
 });
+
+/** The commands that end or load a member without a check of their own. */
+const UNGUARDED =
+  /systemctl (?:stop|restart)|(?:docker|podman) (?:stop|restart)|member stop|mv \S+manifests\/etcd\.yaml |hashkv|compaction/;
+
+test('prints no command that can cost the quorum while a voter is down, unless it says so', () => {
+  let stateCount = 0;
+  for (const { name, facts } of STATES)
+    for (const { url } of modelOf(facts).serving) {
+      const silent: PeerFacts = { url, reach: 'silent', members: [], problem: 'no answer in time' };
+      const degraded = { ...facts, peers: facts.peers.map((peer) => (peer.url === url ? silent : peer)) };
+      const { serving, quorum, data, entry } = modelOf(degraded);
+      const isNeeded =
+        facts.status?.reads && data === 'own' && !entry?.isLearner && serving.length + 1 === quorum;
+      if (!isNeeded) continue;
+      stateCount++;
+      const { cause, steps } = diagnose(degraded);
+      if (cause?.id === 'nospace' && steps.some(({ text }) => text.includes('would end the quorum')))
+        continue;
+      assert.doesNotMatch(steps.flatMap(({ commands }) => commands).join('\n'), UNGUARDED, name);
+    }
+  assert.ok(stateCount > 20, `only ${stateCount} states`);
+});
