@@ -315,7 +315,7 @@ export const CODES = {
   'upgrade.learners': ['call', 'there are more learners than the target version allows'],
   'upgrade.engine': ['call', 'the database is a LevelDB, which no etcd reads'],
   'upgrade.order': ['call', 'the upgrade skips a minor version'],
-  'upgrade.patch': ['call', 'the previous minor version must be updated to a patch release first'],
+  'upgrade.patch': ['call', 'etcd recommends a later patch release before the upgrade'],
   'upgrade.installed': ['call', 'the installed etcd does not fit the versions of its cluster'],
   'upgrade.quorum': ['call', 'the cluster has no quorum while this member restarts'],
   'upgrade.peers': ['call', 'the other members of a running cluster could not be asked'],

@@ -12,7 +12,7 @@ import {
 } from '../store/versions.ts';
 
 interface UpgradeRules {
-  /** Minimum patch release that etcd's upgrade guide requires on every member before the upgrade. */
+  /** Minimum patch release that etcd's upgrade guide asks for. It prevents only faults that the files of a member show. */
   patchBefore: string | undefined;
   /** Failure of a cluster that skips a version, by the version that it comes from. */
   clashes: Partial<Record<Version, string>>;
@@ -42,7 +42,7 @@ export interface ClusterVersions {
   members: ReadonlyArray<{ name: string; release: string | undefined }>;
 }
 
-/** The reason why a release must not run in a cluster. */
+/** The reason why a release must not run in a cluster. The kind `patch` is only a warning. */
 export interface Misfit {
   kind: 'skips' | 'patch' | 'older';
   message: string;
@@ -82,7 +82,7 @@ export function findMisfit(release: string, cluster: ClusterVersions): Misfit | 
       minor > oldest && patchBefore && hasPatch(one.release) && isEarlierPatch(one.release, patchBefore),
   );
   if (unpatched.length === 0) return undefined;
-  const message = `${describeRunning(unpatched)}, but a rolling upgrade to ${known} requires ${patchBefore} or later`;
+  const message = `${describeRunning(unpatched)}, but etcd recommends ${patchBefore} or later before an upgrade to ${known}`;
   return { kind: 'patch', message, next: patchBefore! };
 }
 

@@ -1,12 +1,18 @@
 // `upgrade check` and `doctor` beside a real cluster whose members run different versions.
 // @needs etcd
 import assert from 'node:assert/strict';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { doctor, upgradeCheck } from '../../src/index.ts';
+import { doctor, upgradeCheck, type UpgradeCheckResult } from '../../src/index.ts';
+import { encodeMember } from '../../src/format/proto/member-json.ts';
+import { TRAITS } from '../../src/store/versions.ts';
+import { editRows } from '../support/member-copy.ts';
+import { until } from '../support/wait.ts';
+import { freePorts } from './server.ts';
 import { runCommand } from '../support/command.ts';
 import { scratch } from '../support/scratch.ts';
-import { skipReason, type Version } from './cache.ts';
+import { program, skipReason, type Version } from './cache.ts';
 import { type Node, Site } from './host-site.ts';
 
 const skip = skipReason('3.5') || skipReason('3.6');
@@ -115,4 +121,83 @@ test('does not answer for the etcd of this host if the endpoints are down', { sk
   });
   assert.equal(exitCode, 1, stdout);
   assert.match(stdout, /UNCHECKED[^]*127\.0\.0\.1:0/);
+});
+
+/** Restarts the members with a copy of etcd that reports another release, whose text has the same length. */
+async function pretendRelease(site: Site, release: string): Promise<void> {
+  const copy = join(site.folder, 'older');
+  const bytes = readFileSync(program(site.version, 'etcd').file);
+  const current = TRAITS[site.version].release;
+  for (let at = bytes.indexOf(current); at >= 0; at = bytes.indexOf(current, at)) bytes.write(release, at);
+  writeFileSync(copy, bytes, { mode: 0o755 });
+  for (const node of site.nodes) node.wrapper = ['sh', '-c', `exec ${copy} "$@"`];
+  await Promise.all(site.nodes.map(restart));
+}
+
+for (const [from, release, to] of [
+  ['3.5', '3.5.24', '3.6'],
+  ['3.6', '3.6.08', '3.7'],
+] as const)
+  test(`warns of the release ${release}, and refuses only a stale member`, { skip }, async (t) => {
+    const site = await Site.start(t, 'kubeadm', from);
+    await pretendRelease(site, release);
+    const [a] = site.nodes;
+    await until(async () => (await check(a, to)).clusterVersion === `${from}.0`);
+    const { verdict, warnings, steps } = await check(a, to);
+    assert.equal(verdict, 'ready');
+    assert.match(warnings.join('\n'), /a, b and c run etcd \S+, but etcd recommends/);
+    assert.ok(steps.length > 0);
+
+    await a.stop('SIGTERM');
+    const row = { id: 77n, name: 'gone', peerUrls: ['http://127.0.0.1:0'], clientUrls: [], isLearner: false };
+    await editRows(a.dataDir, 'members', { '4d': encodeMember(row) });
+    assert.equal((await check(a, to)).verdict, 'not-ready');
+    assert.deepEqual(await obstaclesOf(a, to), ['upgrade.membership']);
+  });
+
+test(
+  'judges a member that runs the target by its release',
+  { skip: skip || skipReason('3.7') },
+  async (t) => {
+    const site = await Site.start(t, 'systemd', '3.5');
+    const [a] = site.nodes;
+    for (const version of ['3.6', '3.7'] as const) {
+      for (const node of site.nodes) install(node, version);
+      await Promise.all(site.nodes.map(restart));
+      await until(async () => (await check(a, version)).complete);
+    }
+    // With a file of settings, the check does not look at the program of the host.
+    const configFile = join(site.folder, 'etcd.yml');
+    writeFileSync(configFile, 'name: a\n');
+    const options = { ...connectionOf(site), configFile, targetVersion: '3.7' };
+    const { verdict, toRelease } = await upgradeCheck(a.dataDir, options);
+    assert.deepEqual([verdict, toRelease], ['ready', TRAITS['3.7'].release]);
+  },
+);
+
+function connectionOf({ folder, nodes }: Site) {
+  const [cacert, cert, key] = ['ca.crt', 'admin.crt', 'admin.key'].map((name) => join(folder, name));
+  return { endpoints: [nodes[0].clientUrl], cacert, cert, key };
+}
+
+test('learns the cluster version at ports without HTTP, and otherwise names no step', { skip }, async (t) => {
+  const site = await Site.start(t, 'systemd', '3.5');
+  const ports = await freePorts(3);
+  for (const [at, node] of site.nodes.entries())
+    node.configure({ 'listen-client-http-urls': `https://127.0.0.1:${ports[at]}` });
+  await Promise.all(site.nodes.map(restart));
+  const flags = Object.entries(connectionOf(site)).map(([name, value]) => `--${name}=${String(value)}`);
+  const checkAlone = async (): Promise<UpgradeCheckResult> => {
+    const environment = { ETCDKIT_ROOT: scratch(t) };
+    return JSON.parse(
+      (await runCommand(['upgrade', 'check', '--to=3.6', '--json', ...flags], { environment })).stdout,
+    );
+  };
+  const known = await checkAlone();
+  assert.deepEqual([known.clusterVersion, known.steps.length], ['3.5.0', 1]);
+  assert.equal((await check(site.nodes[0], '3.6')).verdict, 'ready');
+
+  await Promise.all(site.nodes.slice(1).map((node) => node.stop()));
+  const { clusterVersion, steps, complete } = await checkAlone();
+  assert.deepEqual([clusterVersion, steps, complete], [null, [], false]);
 });

@@ -32,9 +32,10 @@ const NEVER_MS = 5000;
 export function verdictOn(
   dataDir: string,
   to: Target,
-  over: Partial<TargetServer> = {},
+  { targetRelease, ...over }: Partial<TargetServer> & { targetRelease?: string | undefined } = {},
 ): Promise<UpgradeCheckResult> {
-  return checkUpgrade(dataDir, { to, quotaBytes: 0, learnersMax: 1, ...over }, plainContext());
+  const findRelease = async () => targetRelease;
+  return checkUpgrade(dataDir, { to, quotaBytes: 0, learnersMax: 1, findRelease, ...over }, plainContext());
 }
 
 const ofSeverity = ({ findings }: UpgradeCheckResult, severity: FindingJson['severity']): FindingJson[] =>

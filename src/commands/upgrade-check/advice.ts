@@ -8,6 +8,8 @@ import { TRAITS, type Version } from '../../store/versions.ts';
 import { FIRST_WITHOUT_V2, rebuildStep, snapshotSteps } from '../../check/cluster-rebuild.ts';
 import { type Hint, type Sentence, step, toSteps } from '../../base/text/step.ts';
 import type { CtlStep } from './ctl-step.ts';
+import type { Host } from '../../host/host.ts';
+import { describeImageChange } from './own-member.ts';
 import { pathBetween } from './order.ts';
 
 export interface Situation {
@@ -18,6 +20,7 @@ export interface Situation {
   from: Version;
   to: Version;
   ctl: CtlStep;
+  host: Host | undefined;
   /** Returns whether a fix for this version keeps the member equal to its peers. `migrate` refuses any other fix. */
   canFix(version: Version): boolean;
 }
@@ -57,10 +60,10 @@ export function adviceOn(kind: ObstacleKind, situation: Situation, liftedIn?: st
   return ways.filter((way) => way !== undefined);
 }
 
-function releaseStep(release: string, { path, walDir }: Situation): Sentence {
+function releaseStep(release: string, { path, walDir, host }: Situation): Sentence {
   const log = walDir === undefined ? '' : sh` --wal-dir ${argument(walDir)}`;
   return step(
-    `upgrade to etcd ${release} or later, and check for the release that you install`,
+    `upgrade to etcd ${release} or later${describeImageChange(host)}, and check for the release that you install`,
     sh`etcdkit upgrade check ${argument(path)}${log} --to ${argument(release)}`,
   );
 }
@@ -87,7 +90,7 @@ function whileItRuns(kind: ObstacleKind, situation: Situation): Sentence | undef
       return `give each a vote with etcdkit member replace on its host, or start etcd ${to} with a higher --max-learners`;
     case 'membership':
       return TRAITS[from].usesV2Store
-        ? 'start etcd 3.5.32 or later on every member: it corrects them'
+        ? `start etcd 3.5.32 or later on every member: it corrects them${describeImageChange(situation.host)}`
         : undefined;
     default:
       return undefined;

@@ -11,7 +11,6 @@ import { readHostVersion } from '../../host/machine.ts';
 import { readHostOptions } from '../../host/options.ts';
 import { describeLostFlags } from '../../host/settings/known-flags.ts';
 import { readUpgradeSubject, type UpgradeSubject } from '../../host/upgrade-subject.ts';
-import { minorOf } from '../../host/version-rules.ts';
 import { formatMinor } from '../../store/versions.ts';
 import { readConnection } from '../../ui/connection-flags.ts';
 import { flagText } from '../../ui/flags.ts';
@@ -22,7 +21,7 @@ import { isComplete, judgeQuorum, judgeVersions, planSteps, type Rollout, unaske
 import { type Survey, surveyEndpoints, surveyFromHost } from './survey.ts';
 import { hasReached, parseUpgradeTarget, type UpgradeTarget } from './target.ts';
 import type { UpgradeCheckOptions, UpgradeCheckResult } from './types.ts';
-import { checkUpgrade, warningsOfFindings } from './upgrade-check.ts';
+import { checkUpgrade, type TargetServer, warningsOfFindings } from './upgrade-check.ts';
 
 /** The findings from the files that the running members can show better. */
 const ORDER_CODES = ['upgrade.order', 'upgrade.patch'];
@@ -67,25 +66,39 @@ export async function upgradeCheck(
   const { host } = subject;
   const version = host && (await readHostVersion(host));
   const installed = version && (version.release ?? formatMinor(version));
-  const result = await checkMember(subject, { target, installed, route }, options, context);
+  // The variable ETCDCTL_ENDPOINTS may be meant for another cluster, so only the flag outranks the host.
+  const usesEndpoints = (isRunning: boolean): boolean =>
+    Boolean(options.endpoints?.length) || (isRunning && !host && server !== undefined);
+  let survey: Survey | ToolError | undefined;
+  const findRelease: TargetServer['findRelease'] = async ({ id, isRunning }) => {
+    if (id !== undefined && usesEndpoints(isRunning))
+      survey = await surveyEndpoints(server!, id, context).catch(keepFailure);
+    else if (id !== undefined && host && !host.root.isForeign) survey = await surveyFromHost(host, context);
+    const own = survey instanceof ToolError ? undefined : survey?.members.find((member) => member.id === id);
+    // The files of a member that is not running may be a copy, which any release could start.
+    return chooseRelease(target, [installed, isRunning ? own?.release : undefined]);
+  };
+  const result = await checkMember(
+    subject,
+    { to: target.to, release: installed, findRelease, route },
+    options,
+    context,
+  );
   const { memberId, running } = result;
   if (memberId === null) return withFileSteps(result);
-  // The variable ETCDCTL_ENDPOINTS may be meant for another cluster, so only the flag outranks the host.
-  const usesEndpoints = Boolean(options.endpoints?.length) || (running && !host && server !== undefined);
-  const survey = usesEndpoints
-    ? await surveyEndpoints(server!, memberId, context).catch(keepFailure)
-    : host && !host.root.isForeign
-      ? await surveyFromHost(host, context)
-      : undefined;
   if (survey instanceof ToolError && survey.code === 'upgrade.peers' && mayLackHost)
     return await checkAlone();
   if (survey instanceof ToolError || !survey) {
     // Without their answer, nothing shows that the endpoints belong to the etcd that was found on this host.
-    const mayBeOtherCluster = usesEndpoints && mayLackHost;
-    const hasPeers = (running || usesEndpoints) && (result.memberCount ?? 0) > 1;
+    const mayBeOtherCluster = usesEndpoints(running) && mayLackHost;
+    const hasPeers = (running || usesEndpoints(running)) && (result.memberCount ?? 0) > 1;
     const isUnknown = mayBeOtherCluster || hasPeers;
     const reason = survey?.message ?? 'their endpoints are unknown';
-    return withFileSteps(isUnknown ? withFindings(result, [unaskedPeers(reason)]) : result);
+    return withFileSteps(
+      isUnknown
+        ? withFindings(result, [unaskedPeers(reason, survey?.code === 'usage' ? survey.hint : undefined)])
+        : result,
+    );
   }
   const own = {
     id: memberId,
@@ -95,6 +108,14 @@ export async function upgradeCheck(
     backupDir: (host && findBackupDir(host)) ?? USUAL_BACKUP_DIR,
   };
   return withCluster(result, { ...base, ask, survey, own });
+}
+
+/** Returns the release that was asked for, or else the first of `known` that is a patch release of the target. */
+function chooseRelease(
+  { to, release }: UpgradeTarget,
+  known: ReadonlyArray<string | undefined>,
+): string | undefined {
+  return release ?? known.find((other) => other?.startsWith(`${to}.`));
 }
 
 function keepFailure(error: unknown): ToolError {
@@ -118,22 +139,18 @@ function findSubject(
   }
 }
 
-/** Checks the files and the settings. If the host already has the target installed, that patch release is judged. */
+/** Checks the files and the settings. */
 async function checkMember(
   { path, walDir, source, config }: UpgradeSubject,
-  { target, installed, route }: { target: UpgradeTarget; installed: string | undefined; route: ClusterRoute },
+  target: Pick<TargetServer, 'to' | 'release' | 'findRelease' | 'route'>,
   options: UpgradeCheckOptions,
   context: Context,
 ): Promise<UpgradeCheckResult> {
   const { to } = target;
   if (source !== undefined) context.notice?.(`using the settings in ${source}`, 'routine');
-  const isInstalled = minorOf(installed ?? '') === minorOf(to) && installed !== to;
   const server = {
-    to,
-    release: installed,
-    targetRelease: target.release ?? (isInstalled ? installed : undefined),
+    ...target,
     access: options,
-    route,
     walDir: options.walDir ?? walDir,
     quotaBytes: options.quotaBackendBytes ?? config?.quotaBytes ?? 0,
     learnersMax: options.maxLearners ?? config?.learnersMax ?? 1,
@@ -169,11 +186,13 @@ function withCluster(ofFiles: UpgradeCheckResult, rollout: Rollout): UpgradeChec
     ({ code }) => code !== 'upgrade.cluster-version' || kept.every((known) => known.code !== code),
   );
   const result = withFindings(ofFiles, added, kept);
-  const canGoOn = result.verdict === 'ready' || (!own && result.verdict === 'unchecked');
+  const isOrderKnown = order.every(({ code }) => code !== 'upgrade.peers');
+  const mayPlan = !own || !isOrderKnown;
+  const canGoOn = result.verdict === 'ready' || (mayPlan && result.verdict === 'unchecked');
   return {
     ...result,
-    checked: [...result.checked, 'order', ...(own ? ['quorum'] : [])],
-    clusterVersion: survey.clusterVersion ?? result.clusterVersion,
+    checked: [...result.checked, ...(isOrderKnown ? ['order'] : []), ...(own ? ['quorum'] : [])],
+    clusterVersion: survey.clusterVersion ?? null,
     members: survey.members
       .map(({ id, name, release, status, isLearner, problem }) => ({
         name,

@@ -3,7 +3,7 @@ import type { Finding } from '../../errors.ts';
 import { compareVersions, parseVersion, type Version, VERSIONS } from '../../store/versions.ts';
 import type { ShellText } from '../../base/text/shell.ts';
 import { hinted, step } from '../../base/text/step.ts';
-import { findMisfit, UPGRADE_RULES } from '../../host/version-rules.ts';
+import { findMisfit, type Misfit, UPGRADE_RULES } from '../../host/version-rules.ts';
 
 /** Returns the versions from `from` to `to`, inclusive. */
 export function pathBetween(from: Version, to: Version): Version[] {
@@ -47,24 +47,26 @@ export function judgeOrder(
   const members = release?.startsWith(`${from}.`) ? [{ name: 'this host', release }] : [];
   const misfit = next && findMisfit(next, { clusterVersion: from, members });
   if (misfit) {
-    findings.push({
-      code: 'upgrade.patch',
-      // The rule protects a cluster in which both versions run.
-      severity: memberCount > 1 ? 'fatal' : 'note',
-      where: {},
-      message: misfit.message,
-      hint: `upgrade every member to ${patch} or later first`,
-    });
+    findings.push(oldPatchFinding(misfit));
   } else if (patch !== undefined) {
     findings.push({
       code: 'upgrade.patch',
       severity: 'note',
       where: {},
-      message: `check that every member runs ${patch} or later, which etcd ${next} requires; the files do not show their patch release`,
+      message: `etcd recommends ${patch} or later on every member before an upgrade to ${next}; the files do not show their patch release`,
     });
   }
   return findings;
 }
+
+/** Returns the warning about an old patch release. The files decide whether the upgrade fails. */
+export const oldPatchFinding = ({ message }: Misfit): Finding => ({
+  code: 'upgrade.patch',
+  severity: 'note',
+  where: {},
+  message,
+  hint: 'an older release can leave stale members or v2 data in its files, so check every member before you upgrade the first',
+});
 
 /** Returns the finding for data of a version, such as `3.2`, that is older than all known ones. */
 export function judgeOlder(from: string, to: Version): Finding {

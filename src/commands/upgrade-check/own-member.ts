@@ -5,13 +5,19 @@ import type { HostOptions } from '../../host/find.ts';
 import { type Host, isRancher } from '../../host/host.ts';
 import type { ConnectionOptions } from '../../ui/connection-flags.ts';
 
+/** Returns how a static pod gets a chosen release, as the end of a sentence. Each release of kubeadm has one etcd. */
+export function describeImageChange(host: Host | undefined): string {
+  const control = host?.service?.control;
+  if (control?.kind !== 'pod') return '';
+  return `; set the image in ${control.manifest}, because kubeadm upgrade installs only the etcd of its own release, or that of etcd.local.imageTag`;
+}
+
 /** Returns the step that installs a release, unless the host has it, and starts it. */
 export function installStep(host: Host | undefined, release: string, isInstalled: boolean): Step {
   const control = host?.service?.control;
   if (host && isRancher(host))
     return step(`upgrade ${host.kind} on this host to a release that has etcd ${release}`);
-  if (control?.kind === 'pod')
-    return step(`set an image of etcd ${release} in ${control.manifest}, or let kubeadm upgrade do that`);
+  if (control?.kind === 'pod') return step(`install etcd ${release} here${describeImageChange(host)}`);
   if (control?.kind === 'container')
     return step(
       `create the container ${control.name} again, with an image of etcd ${release} and the same volume`,

@@ -4,9 +4,16 @@ import { argument, sh, type ShellText } from '../../base/text/shell.ts';
 import { hinted, type Step, step } from '../../base/text/step.ts';
 import { withLogin } from '../../check/advice.ts';
 import type { Finding } from '../../errors.ts';
-import { agreedMinorOf, findMisfit, findMisfitAhead, minorOf } from '../../host/version-rules.ts';
+import {
+  agreedMinorOf,
+  findMisfit,
+  findMisfitAhead,
+  minorOf,
+  type Misfit,
+} from '../../host/version-rules.ts';
 import { flagText } from '../../ui/flags.ts';
 import { type Addressee, ctlSteps, type ClusterRoute } from './ctl-step.ts';
+import { oldPatchFinding } from './order.ts';
 import type { Survey, SurveyedMember } from './survey.ts';
 import { hasReached, type UpgradeTarget } from './target.ts';
 
@@ -48,22 +55,31 @@ function findAddressee({ survey, own }: Rollout): Addressee {
   };
 }
 
-/** Returns the findings about the order of versions. */
+/** Returns the findings about the order of versions. A note `upgrade.peers` means that it is unknown. */
 export function judgeVersions(rollout: Rollout): Finding[] {
+  const { survey, target } = rollout;
+  const misfit = findMisfit(releaseText(target), survey);
+  const obstacles = findObstacles(rollout, misfit);
+  if (obstacles.length === 0 && survey.clusterVersion === undefined)
+    return [unaskedPeers('none has reported the cluster version')];
+  return misfit?.kind === 'patch' ? [...obstacles, oldPatchFinding(misfit)] : obstacles;
+}
+
+function findObstacles(rollout: Rollout, ofTarget: Misfit | undefined): Finding[] {
   const { survey, target, own } = rollout;
   const fatal = (code: Finding['code'], message: string, hint: Step): Finding[] => [
     { code, severity: 'fatal', where: {}, message, ...hinted(hint) },
   ];
   const ctl = ctlSteps(rollout.route, findAddressee(rollout));
   const others = survey.members.filter(({ id }) => id !== own?.id);
-  const misfit = findMisfit(releaseText(target), survey) ?? findMisfitAhead(target.to, others);
+  const misfit = ofTarget && ofTarget.kind !== 'patch' ? ofTarget : findMisfitAhead(target.to, others);
   if (misfit?.kind === 'older') {
     const enable = ctl('start the downgrade first', sh`downgrade enable ${argument(misfit.next)}`);
     return fatal('upgrade.cluster-version', misfit.message, enable);
   }
   if (misfit) {
     const hint = step(`take every member to ${misfit.next} first`, rollout.ask(misfit.next));
-    return fatal(misfit.kind === 'skips' ? 'upgrade.order' : 'upgrade.patch', misfit.message, hint);
+    return fatal('upgrade.order', misfit.message, hint);
   }
   // The files of a member show the downgrade too, and have their own finding.
   if (!own && minorOf(survey.downgradeTo ?? '') < minorOf(target.to)) {
@@ -73,7 +89,7 @@ export function judgeVersions(rollout: Rollout): Finding[] {
   }
   const isOther = own?.installed !== undefined && minorOf(own.installed) !== minorOf(target.to);
   const installed = isOther ? findMisfit(own.installed!, survey) : undefined;
-  if (!installed) return [];
+  if (!installed || installed.kind === 'patch') return [];
   const message = `this host has etcd ${own!.installed} installed, which must not start: ${installed.message}`;
   return fatal(
     'upgrade.installed',
@@ -104,17 +120,17 @@ export function judgeQuorum({ survey, own }: Rollout): Finding[] {
   return [{ code: 'upgrade.quorum', severity: 'fatal', where: {}, message, ...hinted(hint) }];
 }
 
-export const unaskedPeers = (reason: string): Finding => ({
+export const unaskedPeers = (reason: string, hint?: string): Finding => ({
   code: 'upgrade.peers',
   severity: 'note',
   where: {},
   message: `the other members were not checked: ${reason}`,
-  hint: `pass ${flagText('endpoints')} of this cluster, with its TLS files or login`,
+  hint: hint ?? `pass ${flagText('endpoints')} of this cluster, with its TLS files or login`,
 });
 
 /** Returns whether every member runs the target, and the cluster has adopted its version. */
 export function isComplete({ survey, target }: Pick<Rollout, 'survey' | 'target'>): boolean {
-  const isAdopted = (agreedMinorOf(survey) ?? minorOf(target.to)) === minorOf(target.to);
+  const isAdopted = agreedMinorOf(survey) === minorOf(target.to);
   const isDone = (member: SurveyedMember): boolean =>
     hasReached(member.release, target) && member.status?.role !== 'none';
   return isAdopted && survey.members.every(isDone);
@@ -123,6 +139,7 @@ export function isComplete({ survey, target }: Pick<Rollout, 'survey' | 'target'
 /** Returns the steps after a check without obstacles. A member that is down comes first, and the leader last. */
 export function planSteps(rollout: Rollout): Step[] {
   const { survey, target, own } = rollout;
+  if (survey.clusterVersion === undefined) return [];
   const version = releaseText(target);
   const again = rollout.ask(version);
   const wanted = target.release === undefined ? version : `${version} or later`;

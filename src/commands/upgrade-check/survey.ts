@@ -1,5 +1,7 @@
 /** Asks the members of a running cluster for their versions and roles: from its host, or through endpoints. */
 import { createLookup } from '../../client/lookup.ts';
+import { assertNoProxy } from '../../client/one-cluster.ts';
+import { askClusterVersion } from '../../client/cluster-version.ts';
 import { type EndpointOptions, withClient } from '../../client/with-client.ts';
 import type { Context } from '../../context.ts';
 import { ToolError } from '../../errors.ts';
@@ -11,7 +13,7 @@ import { askVersions, type ProbeAccess } from '../../host/doctor/gather/probes.t
 import { hasUsers, modelOf, nameOfMember } from '../../host/doctor/model.ts';
 import { lowestClusterVersion, releaseOf } from '../../host/doctor/versions.ts';
 import type { Host } from '../../host/host.ts';
-import type { ClusterVersions } from '../../host/version-rules.ts';
+import { type ClusterVersions, minorOf } from '../../host/version-rules.ts';
 import { readPairFile } from '../../host/certificates.ts';
 import type { MemberMessage } from '../../format/proto/cluster-service.ts';
 
@@ -71,6 +73,7 @@ function listMembers(
 ): Promise<{ list: MemberMessage[]; downgradeTo: string | undefined }> {
   return withClient({ ...server, fallbacks: [] }, signal, async (client) => {
     const { members } = await client.call('MemberList', {}, { timeoutMs: TIMEOUT_MS });
+    assertNoProxy(members);
     if (memberId !== undefined && members.every(({ id }) => formatId(id) !== memberId))
       throw new ToolError('upgrade.peers', `the cluster of ${server.endpoint} does not have this member`);
     // A cluster with users can allow the list, and reject the call Status.
@@ -112,5 +115,12 @@ export async function surveyEndpoints(
     }),
   );
   const needsLogin = members.some(({ status }) => status?.needsLogin);
-  return { clusterVersion: lowestClusterVersion(members), members, hasUsers: needsLogin, downgradeTo };
+  const minors = members.flatMap(({ release }) => (release ? minorOf(release) : []));
+  let clusterVersion = lowestClusterVersion(members);
+  if (clusterVersion === undefined && minors.length > 0) {
+    const asked = { ...server, endpoint: endpoints[answers.indexOf(first)]!, fallbacks: [] };
+    const question = { oldestMinor: Math.min(...minors), timeoutMs: TIMEOUT_MS };
+    clusterVersion = await withClient(asked, signal, (client) => askClusterVersion(client, question));
+  }
+  return { clusterVersion, members, hasUsers: needsLogin, downgradeTo };
 }

@@ -39,7 +39,7 @@ export interface UpgradeCheckResult extends Warned {
   from: Version | null;
   /** The version that is to start. */
   to: Version;
-  /** The patch release that was judged: the one in `targetVersion`, or else the one that the host has installed. */
+  /** The patch release that was judged: the one in `targetVersion`, or else the one that the host has installed, or that the member runs. */
   toRelease: string | null;
   /** The obstacles. With a `fatal` one the server would never serve; with a `lossy` one it would lose or misread data. */
   findings: FindingJson[];

@@ -53,8 +53,8 @@ export interface TargetServer {
   learnersMax: number;
   /** Whether a setting lets the server start despite v2 data. */
   skipsV2Check?: boolean | undefined;
-  /** The full release that is to start, such as `3.7.1`, if it is known. */
-  targetRelease?: string | undefined;
+  /** Returns the full release that is to start, such as `3.7.1`, if it is known. It is called once. */
+  findRelease?: (member: { id: string | undefined; isRunning: boolean }) => Promise<string | undefined>;
   /** The release that the host has, such as `3.6.5`, if it is known. */
   release?: string | undefined;
   /** The way to the member, if it is running. */
@@ -89,7 +89,7 @@ export async function checkUpgrade(
     quotaBytes: quota,
     learnersMax,
     skipsV2Check,
-    targetRelease,
+    findRelease,
     release,
     access = {},
     route = {},
@@ -113,6 +113,7 @@ export async function checkUpgrade(
   for (const finding of [...data.findings, ...known]) report(finding);
   const { input, isRunning, schema, member } = read;
   const whole = member instanceof ToolError ? undefined : member;
+  const targetRelease = await findRelease?.({ id: whole && formatId(whole.nodeId), isRunning });
   const log = whole?.state.log ?? new ClusterLog();
   const older = findUnsupportedVersion(schema, { cluster: log });
   const from = older === undefined ? newestWriterVersion({ schema, log }) : undefined;
@@ -126,6 +127,7 @@ export async function checkUpgrade(
     from: from ?? (older ? VERSIONS[0]! : to),
     to,
     ctl,
+    host: route.host,
     canFix,
   };
   const quotaBytes = quota === 0 ? DEFAULT_QUOTA : quota;

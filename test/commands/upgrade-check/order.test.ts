@@ -28,10 +28,12 @@ test('treats a skipped version in a downgrade as a note', () => {
   assert.deepEqual(judge('3.6', '3.6', 3), []);
 });
 
-test('rejects a rolling upgrade from a patch release that is known to be too old', () => {
-  const severityOf = (release: string): string =>
-    judgeOrder({ from: '3.6', to: '3.7', memberCount: 3, release }, ask)[0]!.severity;
-  assert.deepEqual(['3.6.5', '3.6.11', '3.7.0'].map(severityOf), ['fatal', 'note', 'note']);
+test('warns of a patch release that is known to be old', () => {
+  const describe = (release: string): string => {
+    const { severity, hint } = judgeOrder({ from: '3.6', to: '3.7', memberCount: 3, release }, ask)[0]!;
+    return `${severity}${hint ? ' with a hint' : ''}`;
+  };
+  assert.deepEqual(['3.6.5', '3.6.11', '3.7.0'].map(describe), ['note with a hint', 'note', 'note']);
 });
 
 test('names no upgrade path for a cluster that has not agreed on a version', () => {
