@@ -10,7 +10,7 @@ const FLAGS = {
   compare: GATHER_FLAGS.compare,
   'copy-from': {
     kind: 'text',
-    text: 'Take the data of this member (name, id or peer URL), even at a loss of writes',
+    text: 'Take the data of this member (name, id or peer URL), without a comparison, even at a loss of writes',
   },
   stopped: { kind: 'text', text: 'After member restore: refuse if the data has changed since this receipt' },
   standby: { kind: 'boolean', text: 'Leave the new member a learner, without a vote' },
@@ -22,6 +22,7 @@ export const memberReplaceCommand = defineOperation({
   detail: [
     'Works for a static pod, a systemd unit and a container of Docker or podman. Run it as root.',
     'It refuses with 4 unless all other voters serve, agree and are a quorum, and unless they have every write of this member. It checks that again after it has stopped etcd.',
+    'It first fetches a backup of each other voter into TMPDIR, and refuses if their records differ, or if there is no room for four times the database. --copy-from skips that.',
     'The old data is kept as member.old-TIME, and a second run continues an interrupted one. A member that serves is left alone, except with --copy-from. If the cluster has users, set ETCDCTL_USER and ETCDCTL_PASSWORD.',
   ],
   operands: { usage: '', min: 0, max: 0, upstream: 'own' },

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import type { Client } from '../../client/client.ts';
 import type { UserLogin } from '../../client/login.ts';
 import { userOf } from '../../client/user.ts';
-import { withClient } from '../../client/with-client.ts';
+import { type EndpointOptions, withClient } from '../../client/with-client.ts';
 import { ToolError } from '../../errors.ts';
 import { parseId } from '../../format/ids.ts';
 import { restartApiServer } from '../../host/api-server.ts';
@@ -28,6 +28,7 @@ import { editSettings } from '../../host/edit.ts';
 import type { Context } from '../../context.ts';
 import { renderList, step } from '../../base/text/step.ts';
 import { sh } from '../../base/text/shell.ts';
+import { assertVotersEqual } from './compare-voters.ts';
 import { readForEdit, writeFiles } from './host-files.ts';
 import { carryOut, gateRefusal, LocalMember, refusal } from './local-member.ts';
 import { assertOwnReceipt } from './own-receipt.ts';
@@ -81,6 +82,8 @@ class Replacement {
   readonly #context: Context;
   readonly #member: LocalMember;
   readonly #user: UserLogin | undefined;
+  /** The ids of the other voters, once their data was found equal. */
+  #comparedIds: string[] = [];
 
   constructor(options: MemberReplaceOptions, context: Context) {
     const { ETCDCTL_USER: user, ETCDCTL_PASSWORD: password } = context.environment;
@@ -108,6 +111,7 @@ class Replacement {
     // Only the full look of a plan can show damage to the data that a second run starts.
     if (ids[0] === 'start') this.#member.assertAllowed('start');
     if (ids.length > 0) await this.#assertRights();
+    if (ids.includes('stop') && this.#options.copyFrom === undefined) await this.#compareVoters();
     return this.#report(ids);
   }
 
@@ -117,6 +121,15 @@ class Replacement {
     if (stopped === undefined || !isSound(model, this.#options)) return false;
     const isOfOtherCluster = parseReceipt(stopped).clusterTag !== tagOfId(model.facts.store.clusterId);
     return isOfOtherCluster && findSource(model, this.#options) !== undefined;
+  }
+
+  /** The new member copies the leader, so wrong data there would spread to a majority. */
+  async #compareVoters(): Promise<void> {
+    const { serving } = this.#member.model;
+    const ids = serving.map((peer) => entryOfPeer(peer)!.id);
+    if (ids.length < 2 || ids.every((id) => this.#comparedIds.includes(id))) return;
+    await assertVotersEqual(this.#member.model, await this.#connection(), this.#context);
+    this.#comparedIds = ids;
   }
 
   async #assertReceipt(): Promise<void> {
@@ -141,7 +154,7 @@ class Replacement {
     this.#member.setDeadline(this.#options.deadline);
     const before = this.#member.model;
     let ids = planReplacement(before, this.#options);
-    const { steps, loss } = this.#report(ids);
+    const { steps, loss, notes } = this.#report(ids);
     try {
       if (ids.includes('stop')) ids = await this.#stopAndPlan();
       await this.#runSteps(ids.filter((id) => REVERSIBLE_STEPS.includes(id)));
@@ -153,7 +166,7 @@ class Replacement {
     await this.#runSteps(ids.filter((id) => !REVERSIBLE_STEPS.includes(id)));
     await this.#member.waitFor(() => this.#describeUnfinished());
     await this.#member.waitForApi();
-    return { ...this.#report([], loss), steps, notes: describeUncompared(before) };
+    return { ...this.#report([], loss), steps, notes };
   }
 
   async #runSteps(ids: readonly ReplaceStepId[]): Promise<void> {
@@ -199,7 +212,7 @@ class Replacement {
         ...(loss === null ? [] : [lossText]),
         ...alarms.map((alarm) => step(`alarm ${alarm} is active; afterwards, run`, sh`etcdkit doctor`)),
       ]),
-      notes: describeUncompared(model),
+      notes: this.#comparedIds.length > 0 ? [] : describeUncompared(model),
     };
   }
 
@@ -209,18 +222,12 @@ class Replacement {
       (a, b) => Number(b.status.role === 'leader') - Number(a.status.role === 'leader'),
     );
     const [endpoint = '', ...fallbacks] = ranked.map(({ status }) => status.clientUrl);
+    return withClient({ ...(await this.#connection()), endpoint, fallbacks }, this.#context.signal, use);
+  }
+
+  async #connection(): Promise<Omit<EndpointOptions, 'endpoint'>> {
     const { host, timeoutMs: dialTimeoutMs } = this.#member;
-    return withClient(
-      {
-        ...hostConnectionOf(host, await readPairFiles(host)),
-        endpoint,
-        fallbacks,
-        user: this.#user,
-        dialTimeoutMs,
-      },
-      this.#context.signal,
-      use,
-    );
+    return { ...hostConnectionOf(host, await readPairFiles(host)), user: this.#user, dialTimeoutMs };
   }
 
   /** Sends a change until the list of members shows it. etcd rejects changes for 5 s after a member has connected. */

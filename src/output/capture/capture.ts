@@ -40,7 +40,10 @@ export async function captureDatabase(
   context: Context,
 ): Promise<void> {
   const { database } = member;
-  assertRoom(database, dirname(target));
+  assertRoomForCopy(
+    { subject: `the running member ${database}`, sizeBytes: measure(database), file: database },
+    dirname(target),
+  );
   if (await copyDatabase(database, target, context)) return;
   try {
     await fetchBackup(member, target, context);
@@ -71,10 +74,17 @@ async function fetchBackup(member: RunningMember, target: string, context: Conte
   await fetchFromMember({ ...server, memberId }, { database, target }, context);
 }
 
-/** Throws unless as much room stays free as the copy takes, because the member may need the same disk or memory. */
-function assertRoom(path: string, directory: string): void {
+function measure(path: string): number {
   using database = openDatabase(path);
-  const neededBytes = 2 * copiedSizeOf(database);
+  return copiedSizeOf(database);
+}
+
+/** Throws `io.no-space` unless as much room stays free as the copy takes, because a member may need the same disk or memory. */
+export function assertRoomForCopy(
+  { subject, sizeBytes, file }: { subject: string; sizeBytes: number; file: string },
+  directory: string,
+): void {
+  const neededBytes = 2 * sizeBytes;
   const { bavail, bsize, type } = statfsSync(directory);
   // The size of a tmpfs is only a limit, and can exceed the free memory.
   const memoryBytes = type === TMPFS_MAGIC ? process.availableMemory() : Infinity;
@@ -84,8 +94,8 @@ function assertRoom(path: string, directory: string): void {
   const [needed, free] = [neededBytes, freeBytes].map((size) => humanizeBytes(size));
   throw new ToolError(
     'io.no-space',
-    `a copy or a backup of the running member ${path} needs ${needed} of room, but would go to ${place} with ${free}`,
-    { where: { file: path }, hint: 'set TMPDIR to a directory on a disk with more free space' },
+    `a copy or a backup of ${subject} needs ${needed} of room, but would go to ${place} with ${free}`,
+    { where: { file }, hint: 'set TMPDIR to a directory on a disk with more free space' },
   );
 }
 

@@ -563,6 +563,7 @@ const REPLACEMENTS: ReadonlyArray<[title: string, runs: string[], script: Script
     { edit: ({ peers }) => peers.forEach(({ members }) => members.push(STANDBY)) },
     '0: stop, remove h3, move aside, add voter, start',
   ],
+  ['stops nothing if it cannot fetch the data of a voter', [''], { rejected: 'Status' }, '4: '],
   ['stops nothing without the right to change the members', [''], { rejected: 'UserList' }, '1: '],
   ['keeps the data if the old member cannot be removed', [''], { rejected: 'MemberRemove' }, '1: stop'],
   [

@@ -1,4 +1,5 @@
 /** A host for the `member` commands, with a static pod that no kubelet runs, and recorded states of its cluster. */
+import { hash } from 'node:crypto';
 import { mkdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { TestContext } from 'node:test';
@@ -10,13 +11,14 @@ import {
   memberPromoteRequest,
   memberRemoveRequest,
 } from '../../../src/format/proto/cluster-service.ts';
-import type { DoctorFacts, ListedMember } from '../../../src/host/doctor/facts.ts';
-import { modelOf } from '../../../src/host/doctor/model.ts';
+import type { DoctorFacts, PeerFacts } from '../../../src/host/doctor/facts.ts';
+import { entryOfPeer, modelOf } from '../../../src/host/doctor/model.ts';
 import { parseFacts } from '../../../src/host/doctor/saved-facts.ts';
 import { API, type MethodName } from '../../../src/rpc/api.ts';
 import { RpcError, STATUS } from '../../../src/rpc/status.ts';
-import { startTestServer } from '../../server/transport/server-under-test.ts';
 import { pod } from '../../support/doctor-facts.ts';
+import { readFixture } from '../../support/fixtures.ts';
+import { sendBackup, startSnapshotServer } from '../../support/snapshot-server.ts';
 import { hostTree } from '../../support/host-trees.ts';
 import { projectRoot } from '../../support/project.ts';
 
@@ -42,19 +44,22 @@ export interface Script {
   starts?: boolean;
   /** A method that the other members reject, such as `MemberRemove`. */
   rejected?: MethodName;
+  /** The databases of the other members, in their order. By default they are equal. */
+  databases?: readonly Uint8Array[];
   /** Changes the facts of each look, given the changes so far. */
   edit?(facts: DoctorFacts, events: readonly string[]): void;
 }
 
 const NEW_ID = 0xadn;
 
-/** Starts a stub for the other members, which adds each change of the membership to `events`. Returns its URL. */
+/** Starts stubs for the other members, which add each change of the membership to `events`. Returns their URLs. */
 async function startOthers(
   t: TestContext,
-  listed: readonly ListedMember[],
+  peers: readonly PeerFacts[],
   events: string[],
-  { rejected }: Script,
-): Promise<string> {
+  { rejected, databases }: Script,
+): Promise<string[]> {
+  const listed = peers[0]?.members ?? [];
   let members = listed.map(({ id, peerUrls, isLearner }) => ({ id: BigInt(`0x${id}`), peerUrls, isLearner }));
   const note = (event: string): Uint8Array => (events.push(event), new Uint8Array());
   const nameOf = (id: bigint): string | undefined =>
@@ -80,9 +85,18 @@ async function startOthers(
     unary[API[rejected].path] = () => {
       throw new RpcError(STATUS.permissionDenied, 'etcdserver: permission denied');
     };
-  const server = await startTestServer({ methods: [{ unary, stream: {} }] });
-  t.after(() => server.close(0));
-  return `http://127.0.0.1:${server.ports[0]}`;
+  const urls: string[] = [];
+  for (const [at, peer] of peers.entries()) {
+    const header = { memberId: BigInt(`0x${entryOfPeer(peer)?.id ?? 0}`) };
+    const own = { [API.Status.path]: () => API.Status.response.encode({ header }), ...unary };
+    const { server, endpoint } = await startSnapshotServer((stream) => {
+      const database = databases?.[at] ?? readFixture('snap/snap-3.6.db').subarray(0, -32);
+      return sendBackup(stream, { database, digest: hash('sha256', database, 'buffer') });
+    }, own);
+    t.after(() => server.close(0));
+    urls.push(endpoint);
+  }
+  return urls;
 }
 
 /** Changes the facts to those after this host was added again. */
@@ -106,13 +120,14 @@ function showNewMember(facts: DoctorFacts, events: readonly string[], hasStarted
 export async function stageCluster(t: TestContext, state: string, script: Script = {}): Promise<string[]> {
   const { stoppedState = state, starts = false } = script;
   const events: string[] = [];
-  const clientUrl = await startOthers(t, readState(state).peers[0]?.members ?? [], events, script);
+  const clientUrls = await startOthers(t, readState(state).peers, events, script);
   const { prototype } = LocalMember;
   t.mock.method(prototype, 'look', async function (this: LocalMember) {
     const isStopped = events.includes('stop');
     const facts = readState(isStopped ? stoppedState : state);
     if (isStopped) Object.assign(facts, { isRunning: false, status: undefined });
-    for (const { status } of facts.peers) if (status) status.clientUrl = clientUrl;
+    for (const [at, { status }] of facts.peers.entries())
+      if (status) status.clientUrl = clientUrls[at] ?? clientUrls[0]!;
     if (events.some((event) => event.startsWith('add')))
       showNewMember(facts, events, starts && events.includes('start'));
     script.edit?.(facts, events);
