@@ -90,6 +90,7 @@ class Replacement {
     this.#user = userOf(user || undefined, password || undefined);
     if (options.stopped !== undefined) parseReceipt(options.stopped);
     this.#member = new LocalMember(options, context);
+    this.#member.hasStoppedPeers = options.copyFrom !== undefined;
     this.#options = options;
     this.#context = context;
   }
