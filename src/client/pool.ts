@@ -5,7 +5,7 @@
 import { setMaxListeners } from 'node:events';
 import { UsageError } from '../errors.ts';
 import { readClientFile, readClientKeyPair } from '../format/tls/files.ts';
-import { withoutBrokenBlocks } from '../format/tls/pem.ts';
+import { pemBlocks, withoutBrokenBlocks } from '../format/tls/pem.ts';
 import { API } from '../rpc/api.ts';
 import { RpcError, STATUS } from '../rpc/status.ts';
 import { UnsentError } from './call.ts';
@@ -158,7 +158,8 @@ export class Pool {
   constructor(endpoints: readonly string[], options: PoolOptions) {
     if (endpoints.length === 0) throw new UsageError('usage', 'a client needs at least one endpoint');
     const { caFile, skipsVerify, keepAlive = KEEP_ALIVE, messageSizeMax } = options;
-    const ca = caFile === undefined ? undefined : withoutBrokenBlocks(readClientFile(caFile));
+    const isVerified = !skipsVerify && endpoints.some((name) => !/^(?:http|unix):/.test(name));
+    const ca = caFile === undefined ? undefined : readAuthorities(caFile, { isVerified });
     const tls = { ca, ...readClientKeyPair(options), isInsecure: skipsVerify };
     const settings = {
       timeoutMs: options.dialTimeoutMs,
@@ -261,4 +262,21 @@ function addressOf(endpoint: string, { caFile, certFile, skipsVerify }: PoolOpti
   const isSecure = caFile !== undefined || certFile !== undefined || skipsVerify === true;
   if (isSecure && endpoint.startsWith('unix:')) return endpoint.replace('unix', 'unixs');
   return /^[a-z]+:\/\/|^unixs?:/i.test(endpoint) || !isSecure ? endpoint : `https://${endpoint}`;
+}
+
+/** Throws `usage` if a server must be verified, and the file has no certificate. */
+function readAuthorities(path: string, { isVerified }: { isVerified: boolean }): string {
+  const content = readClientFile(path);
+  if (!isVerified || pemBlocks(content).some(({ type }) => type.endsWith('CERTIFICATE')))
+    return withoutBrokenBlocks(content);
+  const hasBareReturns = content.includes('\r') && !content.includes('\n');
+  const reason =
+    content.length === 0
+      ? 'it is empty'
+      : hasBareReturns
+        ? 'its lines end with CR alone'
+        : 'it has no whole block of PEM';
+  throw new UsageError('usage', `${path} holds no certificate of a CA: ${reason}`, {
+    hint: 'copy that file again; kubeadm keeps it as /etc/kubernetes/pki/etcd/ca.crt',
+  });
 }

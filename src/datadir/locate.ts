@@ -4,12 +4,11 @@ import { basename, join, resolve } from 'node:path';
 import { isFile, isThere, listNames } from '../base/fs/directory.ts';
 import { ioError } from '../base/fs/io-error.ts';
 import { openFile } from '../base/fs/source.ts';
-import { argument, sh } from '../base/text/shell.ts';
+import { argument } from '../base/text/shell.ts';
 import { ToolError } from '../errors.ts';
 import { hasMagic } from '../format/bolt/meta.ts';
 import { isLevelDirectory } from '../format/level-current.ts';
 import { engineAt } from '../store/backend/engine-name.ts';
-import { step } from '../base/text/step.ts';
 
 const PLACES = [join('member', 'snap', 'db'), join('snap', 'db')];
 
@@ -59,16 +58,18 @@ export function mistakenDirectory(path: string): ToolError | undefined {
   const mistaken = (what: string, advice: string, instead: string): ToolError =>
     new ToolError('kind.unknown', `${path} is ${what}, not a data directory`, {
       where: { file: path },
-      hint: step(advice, sh`etcdkit verify ${argument(instead)}`),
+      hint: `${advice} ${argument(instead)}`,
       affects: 'path',
     });
   if (isMemberPart(path)) {
     const what = `the ${basename(resolve(path))} directory of a member`;
-    return mistaken(what, 'use the member directory', join(path, '..'));
+    return mistaken(what, 'use the member directory,', join(path, '..'));
   }
   const files = listNames(path).map((file) => join(path, file));
   const backup = files.findLast(isBackup);
-  return backup === undefined ? undefined : mistaken('a directory of backups', 'name one file', backup);
+  return backup === undefined
+    ? undefined
+    : mistaken('a directory of backups', 'name one file, such as', backup);
 }
 
 /** Returns whether `path` is the `wal` or `snap` directory of a member. */

@@ -59,6 +59,8 @@ export interface Operands {
   isOneBackup?: boolean;
   /** Flags that the only operand can stand for. The command reads the flags. */
   flags?: readonly string[];
+  /** Whether the command changes its input by default, so that its help does not offer archives. */
+  isChanged?: boolean;
   /** Set if the first operand is not the input of the command. */
   isNotInput?: boolean;
   /**

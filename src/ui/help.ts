@@ -19,7 +19,9 @@ export const ARCHIVE_NOTE =
  * commands that decrypt nothing: they open no input.
  */
 const hasInputPath = ({ operands, unusedFlags }: DescribedCommand): boolean =>
-  /^<(?:file|dir|before)(?!\|-)/.test(operands.usage) && !unusedFlags?.includes('identity');
+  /^<(?:file|dir|before)(?!\|-)/.test(operands.usage) &&
+  !operands.isChanged &&
+  !unusedFlags?.includes('identity');
 
 /** Returns the first paragraphs of a command's help: the usage line, the summary and the details. */
 export function helpParagraphs(command: DescribedCommand, program: string): string[] {

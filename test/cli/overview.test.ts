@@ -13,7 +13,8 @@ test('has at most 30 lines of 100 columns, grouped by task', () => {
   assert.ok(lines.length <= 30, `${lines.length} lines`);
   for (const line of lines) assert.ok(line.length <= 100, line);
   const groups = table.split('\n').map((line) => line.slice(0, GROUP_WIDTH).trim());
-  assert.deepEqual(groups.filter(Boolean), ['Recover', 'Check', 'Look inside', 'Upgrade', 'Serve']);
+  assert.deepEqual(groups.filter(Boolean), ['Diagnose', 'Back up', 'Restore', 'Look inside', 'Maintain']);
+  for (const row of table.split('\n')) assert.match(row.slice(GROUP_WIDTH), /\S {2,}[A-Z]/);
 });
 
 test('names every command word, and only commands that exist', async () => {

@@ -98,7 +98,7 @@ export function stageWithin(
     let top = final;
     while (!entryAt(dirname(top))) top = dirname(top);
     const isKept = entryAt(top) !== undefined;
-    ignoreErrors(() => removeAbandoned(disk, isKept ? join(top, basename(top)) : top));
+    ignoreErrors(() => removeStagedLeftovers(disk, isKept ? join(top, basename(top)) : top));
     root = stageDirectory(disk, top, { owner, isKept });
     staged.push(root);
   }
@@ -110,8 +110,8 @@ export function stageWithin(
   return at;
 }
 
-/** In a container, each run has the same pid. */
-function removeAbandoned(disk: Disk, path: string): void {
+/** Removes what killed runs have staged for `path`. In a container, each run has the same pid. */
+export function removeStagedLeftovers(disk: Disk, path: string): void {
   for (const name of readdirSync(dirname(path))) {
     const left = parseTemporaryName(name);
     if (left?.final !== basename(path) || (left.pid !== process.pid && !hasEnded(left.pid))) continue;

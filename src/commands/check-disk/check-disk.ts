@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { ioError } from '../../base/fs/io-error.ts';
 import { listLockerPidsOn, TMPFS_MAGIC } from '../../base/fs/lock.ts';
 import { identityIfVisible } from '../../base/fs/open-file-holders.ts';
-import { stagedList, stageFile } from '../../base/fs/staging.ts';
+import { removeStagedLeftovers, stagedList, stageFile } from '../../base/fs/staging.ts';
 import { humanizeBytes } from '../../base/text/humanize.ts';
 import { Pacer } from '../../base/work/pacer.ts';
 import type { Context } from '../../context.ts';
@@ -100,7 +100,9 @@ async function timeSyncs(
   deadline: number,
   { disk, signal, progress }: Context,
 ): Promise<number[]> {
-  const file = stageFile(disk, join(directory, 'check-disk'));
+  const path = join(directory, 'check-disk');
+  removeStagedLeftovers(disk, path);
+  const file = stageFile(disk, path);
   using _ = stagedList(file);
   // etcd sets the size of a segment in advance too, so a sync need not store a new one.
   disk.truncate(file.fd, SEGMENT_SIZE);

@@ -9,6 +9,7 @@ import { assertUnchanged, openDatabase } from '../../store/database.ts';
 import type { RunOptions } from '../../ui/options.ts';
 import { type Agreement, findAgreement } from './agreement.ts';
 import { type Conflict, findRelations } from './conflicts.ts';
+import { describeContent } from './content.ts';
 import { findDivergence, type Divergence } from './divergence.ts';
 import { type ComparedMember, examineMember, type OpenMember, comparedPath } from './member.ts';
 import { judgeCompleteness, type RankedMember, rankMembers } from './ranking.ts';
@@ -62,6 +63,8 @@ export async function compareMembers(paths: readonly string[], context: Context)
     ...unlinked.filter(differ),
   ];
   const isForked = forks.length > 0;
+  for (const [at, member] of isForked ? members.entries() : [])
+    if (member.damageCount === 0 && member.isRead) member.content = await describeContent(inputs[at]!);
   const ranking = rankMembers(members, agreement, isForked ? [...forks, ...unlinked] : []);
   // The position in raft does not show which of two versions of the data is right.
   const unsuspected = ranking.flatMap(({ member, isSuspect }) => (isSuspect ? [] : member));

@@ -69,6 +69,8 @@ export interface ComparedMember extends Pick<VerifyReport, 'path' | 'kind' | 've
   revision: number;
   /** Compaction revision, or −1 if never compacted. */
   compactRevision: number;
+  /** Its keys in words. They are counted only if the operator must choose between histories. */
+  content?: string;
 }
 
 /**

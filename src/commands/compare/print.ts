@@ -1,7 +1,8 @@
 /** Formats the result of `compare`: the member to keep, the comparison of the data, and each member. */
 import { escapeControls } from '../../base/text/go-text.ts';
 import { andMore } from '../../base/text/humanize.ts';
-import { labeledLine as line, wrapped } from '../../ui/print/text.ts';
+import { argument, sh } from '../../base/text/shell.ts';
+import { labeledLine as line, stepLines, wrapped } from '../../ui/print/text.ts';
 import { type ReportEntry, toRow } from '../../ui/report-entry.ts';
 import type { ReportText } from '../../ui/print/verdict-colours.ts';
 import { placeText } from './ranking.ts';
@@ -46,14 +47,24 @@ export function compareText(result: CompareResult): ReportText {
   }
   let text = wrapped('', recommendationText(result), 2);
   for (const [i, { rank, path, reasons }] of sortByRank(result).entries()) {
-    text += line(String(rank), [path, reasons.join('; ')].filter((part) => part !== '').join(': '));
-    if (i === 0 && completeness) text += line('', completenessText(completeness));
+    text += line(
+      result.forked ? 'input' : String(rank),
+      [path, reasons.join('; ')].filter((part) => part !== '').join(': '),
+    );
+    if (i === 0 && completeness && !result.forked) text += line('', completenessText(completeness));
   }
   if (data) text += dataText(data);
   else if (inputs.length > 1)
     text += 'The data was not compared: no two inputs are readable at the same revision\n';
   text += conflicts.map((conflict) => conflictText(conflict, result)).join('');
-  return [text, ...divergences.map(divergenceText), ...details];
+  return [text, ...divergences.map(divergenceText), ...details, diffStep(result)];
+}
+
+/** Returns the command that shows how two histories differ. */
+function diffStep({ forked, conflicts, data }: CompareResult): string {
+  const pair = conflicts[0]?.paths ?? data?.groups.slice(0, 2).map(({ paths }) => paths[0]!) ?? [];
+  if (!forked || pair.length < 2) return '';
+  return stepLines('To see the keys that differ', sh`etcdkit diff ${pair.map(argument)}`);
 }
 
 /** Returns the heading of the ranking. The runbooks take the member to keep from a line that begins with `Keep`. */

@@ -26,15 +26,13 @@ interface Judged extends Omit<RankedMember, 'rank'> {
   merits: readonly number[];
 }
 
-/** Returns the members from best to worst. `forks` are the pairs that may have different histories. */
+/** Returns the members from best to worst, and otherwise in their order. `forks` are the pairs that may have different histories. */
 export function rankMembers(
   members: readonly ComparedMember[],
   agreement: Agreement | undefined,
   forks: ReadonlyArray<readonly ComparedMember[]> = [],
 ): RankedMember[] {
-  const isForked = forks.length > 0;
-  const judged = members.map((member) => judge(member, members, agreement, isForked));
-  judged.sort((a, b) => compareMerits(b.merits, a.merits));
+  const judged = members.map((member) => judge(member, members, agreement, forks.length > 0));
   const outranks = (a: Judged, b: Judged): boolean =>
     forks.some((pair) => pair.includes(a.member) && pair.includes(b.member))
       ? compareMerits(a.health, b.health) > 0
@@ -64,8 +62,8 @@ function judge(
   const reasons: string[] = [];
   if (damageCount > 0) reasons.push('it is damaged');
   if (isAccused) reasons.push('etcd raised the alarm CORRUPT for it');
-  if (isForked) reasons.push(`it has revision ${revision}`);
-  if (vote) reasons.push(vote.reason);
+  if (isForked) reasons.push(member.content ?? `it has revision ${revision}`);
+  if (vote && !isForked) reasons.push(vote.reason);
   if (place.index > 0 && !isForked) reasons.push(describePlace(member, members));
   const health = [damageCount > 0 ? 0 : 1, isAccused ? 0 : 1];
   return {
@@ -73,16 +71,7 @@ function judge(
     reasons,
     health,
     isSuspect: damageCount > 0 || isAccused || vote?.isLost === true,
-    merits: [
-      ...health,
-      isForked ? revision : 0,
-      vote?.isLost ? 0 : 1,
-      place.term,
-      place.index,
-      commit,
-      applied?.index ?? 0,
-      revision,
-    ],
+    merits: [...health, vote?.isLost ? 0 : 1, place.term, place.index, commit, applied?.index ?? 0, revision],
   };
 }
 

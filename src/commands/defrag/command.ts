@@ -18,10 +18,10 @@ export const defragCommand = defineOperation({
   name: 'defrag',
   summary: 'Rewrite a database without its free space',
   detail: [
-    'A data directory is defragmented in place, unless --output is given. That needs as much free disk space as the result; --dry-run prints that size.',
+    'A data directory is defragmented in place, unless --output is given. That needs as much free disk space as the result; --dry-run prints that size. An archive, or an input in S3, needs --output.',
     'Checks the pages and the history while it copies them, and verifies the result before it replaces the old file. Only verify checks the WAL and the other buckets.',
   ],
-  operands: { usage: '<file|dir>', min: 0, max: 1, flags: ['data-dir'], upstream: 'ignore' },
+  operands: { usage: '<file|dir>', min: 0, max: 1, flags: ['data-dir'], isChanged: true, upstream: 'ignore' },
   flags: FLAGS,
   isInEtcdutl: true,
   examples: [

@@ -1,6 +1,7 @@
 /** Formats the result of `du`: rows that add up to the file size, and the size after a defragmentation. */
 import { escapeControls } from '../../base/text/go-text.ts';
 import { humanizeBytes, withCommas } from '../../base/text/humanize.ts';
+import { sumCategories } from '../../inspect/space/parts.ts';
 import { type BarRow, printBars } from './bars.ts';
 import { labeledLine as line } from '../../ui/print/text.ts';
 import { type ReportEntry, toRow } from '../../ui/report-entry.ts';
@@ -105,10 +106,12 @@ function labelRows({ rows, others, otherRowCount }: DuResult, limit = Infinity):
 
 /** Returns the space not used by keys, by category. There is none for the write volume or a selection. */
 function sumOverhead({ parts, written, selection }: DuResult): Array<[label: string, sizeBytes: number]> {
-  const sums = new Map<string, number>();
-  for (const { category, sizeBytes } of written || selection ? [] : parts)
-    if (category !== null) sums.set(category, (sums.get(category) ?? 0) + sizeBytes);
-  return Array.from(sums, ([category, sizeBytes]) => [`(${category})`, sizeBytes]);
+  const shown = (written || selection ? [] : parts).map(({ name, sizeBytes, category }) => ({
+    what: name,
+    bytes: sizeBytes,
+    ...(category !== null && { kind: category }),
+  }));
+  return sumCategories(shown).map(({ what, bytes }) => [`(${what})`, bytes]);
 }
 
 function sumsCells({

@@ -7,7 +7,7 @@ import { type ReportEntry, sizeItem, toEntry } from '../../ui/report-entry.ts';
 import { inColumns, wrapped } from '../../ui/print/text.ts';
 
 const OTHERS: Partial<Record<EntryKind, string>> = {
-  'next-segment': 'the next segment, preallocated; left behind when etcd was killed',
+  'next-segment': 'the next segment, which etcd preallocates',
   'broken-segment': 'set aside by a repair',
   probe: 'left by a write test of the directory',
 };

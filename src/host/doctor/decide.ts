@@ -1,6 +1,7 @@
 /** The decision table. The first row that matches is the cause, and names at most one action. */
 import { joinWithAnd } from '../../base/text/humanize.ts';
 import { listLeftovers } from '../service.ts';
+import { describeAlarmed, hasAlarm } from './alarms.ts';
 import type { CauseId } from './causes.ts';
 import type { LocalFault, LocalFix, PeerFacts, StopRecord } from './facts.ts';
 import { findUnmetNeed, type GatedAction, type UnmetNeed } from './gate.ts';
@@ -92,13 +93,15 @@ function proveBadJoin(model: ClusterModel): string[] | false {
   return !isAwaited(model) && ['the cluster does not wait for its first start'];
 }
 
-const hasAlarm = (model: ClusterModel, wanted: 'nospace' | 'corrupt'): boolean =>
-  model.facts.isRunning && statusesOf(model).some(({ alarms }) => alarms.some(({ type }) => type === wanted));
-
 export function isAtQuota(model: ClusterModel): boolean {
   const isFull = statusesOf(model).some((status) => quotaShareOf(status) >= 1);
   return hasAlarm(model, 'nospace') || (model.facts.isRunning && isFull);
 }
+
+const proveNoSpace = (model: ClusterModel): string[] => [
+  ...describeQuota(model),
+  ...describeAlarmed(model, 'nospace'),
+];
 
 const proveDamage =
   (id: CauseId, isOnlyCopy: boolean): Prove =>
@@ -244,11 +247,15 @@ const TABLE: readonly Row[] = [
   ['no-quorum', proveLostQuorum],
   [
     'corrupt-alarm',
-    (model) => hasAlarm(model, 'corrupt') && ['the cluster lists it among its alarms'],
+    (model) =>
+      hasAlarm(model, 'corrupt') && [
+        'the cluster lists it among its alarms',
+        ...describeAlarmed(model, 'corrupt'),
+      ],
     'disarm',
   ],
-  ['nospace', (model) => isAtQuota(model) && isFullOfLiveKeys(model) && describeQuota(model)],
-  ['nospace', (model) => isAtQuota(model) && describeQuota(model), 'shrink'],
+  ['nospace', (model) => isAtQuota(model) && isFullOfLiveKeys(model) && proveNoSpace(model)],
+  ['nospace', (model) => isAtQuota(model) && proveNoSpace(model), 'shrink'],
   [
     'learner',
     ({ facts, entry }) =>

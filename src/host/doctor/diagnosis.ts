@@ -11,6 +11,7 @@ import {
   votersIn,
 } from './model.ts';
 import type { Cause, DoctorReport, MemberRow } from './report.ts';
+import { hasRoomAgain } from './space.ts';
 import { adviceFor, describeSteps } from './steps.ts';
 import { releaseOf } from './versions.ts';
 
@@ -31,7 +32,7 @@ export function diagnose(facts: DoctorFacts): Diagnosis {
       id: cause.id,
       summary: CAUSES[cause.id].summary,
       proof: cause.proof,
-      advice: CAUSES[cause.id].avoid,
+      advice: cause.id === 'nospace' && hasRoomAgain(model) ? undefined : CAUSES[cause.id].avoid,
     },
     warnings: warnings.map(warningOf),
     steps: describeSteps(steps, model),

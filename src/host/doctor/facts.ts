@@ -44,6 +44,8 @@ const USAGE_ROW = z.object({
     'history',
     'free',
     'overhead',
+    'leases',
+    'rows',
     'database',
     'wal',
     'snapshots',

@@ -3,6 +3,7 @@ import { humanizeBytes, plural } from '../../base/text/humanize.ts';
 import { step, type Step } from '../../base/text/step.ts';
 import { SEGMENT_SIZE } from '../../format/wal/layout.ts';
 import { runsInContainer } from '../host.ts';
+import { isAlarmOfRemoved } from './alarms.ts';
 import { describeFault } from './causes.ts';
 import type { DoctorFacts, PeerFacts } from './facts.ts';
 import { listMissingJoinSettings } from './join.ts';
@@ -177,7 +178,8 @@ export const NEEDS = {
     return !hasOne && 'it advertises no other URL on which it listens, or only one that gives up TLS';
   },
 
-  allAgree: (model) => !areAllEqual(model) && 'the hashes of all voters could not be compared',
+  allAgree: (model) =>
+    !areAllEqual(model) && !isAlarmOfRemoved(model) && 'the hashes of all voters could not be compared',
 } satisfies Record<string, (model: ClusterModel) => string | false | undefined>;
 
 export type NeedName = keyof typeof NEEDS;

@@ -21,6 +21,8 @@ const REASONS: Record<UsageRow['use'], string> = {
   history: 'mostly history, which stays until a compaction',
   free: 'which stay until a defragmentation',
   overhead: 'which goes only with the records on those pages',
+  leases: 'which stay until they expire, or a client revokes them',
+  rows: 'which no compaction removes',
   database: 'which shrinks only by a defragmentation',
   wal: 'which has every segment since the last raft snapshot, and at least max-wals of them',
   snapshots: 'of which etcd keeps max-snapshots',
@@ -76,6 +78,13 @@ export function findGains({ store }: DoctorFacts, sizeBytes: number): { compact:
   return { compact, defrag: compact || sizeBytes - defragmentedBytes >= gainBytesMin };
 }
 
+/** Returns whether the alarm NOSPACE only needs to be cleared. */
+export function hasRoomAgain(model: ClusterModel): boolean {
+  const knownCount = statusesOf(model).filter(({ quotaBytes }) => quotaBytes > 0).length;
+  const { defrag } = findGains(model.facts, findFullest(model)!.sizeBytes);
+  return knownCount === model.members.length && !(isNearQuota(model) && defrag) && !isFullOfLiveKeys(model);
+}
+
 export function describeQuota(model: ClusterModel): string[] {
   const { facts } = model;
   const { sizeBytes, quotaBytes } = findFullest(model)!;
@@ -128,8 +137,9 @@ export function adviseOnQuota(model: ClusterModel): string {
     const work = compact ? 'Compact the history and defragment' : 'Defragment';
     return `${work} each member, as in "etcdkit runbook nospace", or ${raise}.`;
   }
-  const largest = store.usage!.rows.find(({ use }) => use === 'live' || use === 'history');
-  return `Decide whether to delete some ${largest?.name ?? 'keys'}, or to ${raise}. Then run etcdkit doctor again.`;
+  const largest = store.usage!.rows.find(({ use }) => ['live', 'history', 'leases'].includes(use));
+  const remedy = largest?.use === 'leases' ? 'revoke some leases' : `delete some ${largest?.name ?? 'keys'}`;
+  return `Decide whether to ${remedy}, or to ${raise}. Then run etcdkit doctor again.`;
 }
 
 const DISK_ADVICE: Partial<Record<UsageRow['use'], (row: UsageRow, facts: DoctorFacts) => string>> = {

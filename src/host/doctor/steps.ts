@@ -6,6 +6,7 @@ import { LOGIN_ADVICE, memberRestoreCommand, recoverCommand, withLogin } from '.
 import { MEMBER_DIRECTORY } from '../../format/datadir.ts';
 import { memberDatabasePath } from '../../datadir/paths.ts';
 import { startCommands, stopCommands } from '../service.ts';
+import { isAlarmOfRemoved } from './alarms.ts';
 import { type CauseId, CAUSES } from './causes.ts';
 import type { PlannedStep } from './decide.ts';
 import type { DoctorFacts, LocalFix } from './facts.ts';
@@ -35,7 +36,7 @@ import {
   adviseOnQuota,
   findFullest,
   findGains,
-  isNearQuota,
+  hasRoomAgain,
   listFullLearners,
 } from './space.ts';
 import { isRancher } from '../host.ts';
@@ -233,10 +234,8 @@ function wayBackSteps({ facts }: ClusterModel): Step[] {
 function shrinkSteps(model: ClusterModel): Step[] {
   const disarm = sh`${voterCommand(model)} alarm disarm`;
   const statuses = statusesOf(model);
-  const areAllKnown = statuses.filter(({ quotaBytes }) => quotaBytes > 0).length === model.members.length;
   const gains = findGains(model.facts, findFullest(model)!.sizeBytes);
-  if (areAllKnown && !(isNearQuota(model) && gains.defrag))
-    return [step('All members are below their quotas again. Clear the alarm', disarm)];
+  if (hasRoomAgain(model)) return [step('All members are below their quotas again. Clear the alarm', disarm)];
   const revision = Math.max(...statuses.map((status) => status.revision));
   const isCompacted = statuses.some(({ compactRevision }) => compactRevision >= revision);
   const compact = sh`${voterCommand(model)} --command-timeout 10m compaction --physical ${revision}`;
@@ -276,7 +275,10 @@ const ACTIONS: Record<GatedAction | 'check-again', (model: ClusterModel) => Step
   'update-url': updateUrlSteps,
   shrink: shrinkSteps,
   disarm: (model) => [
-    step('No voter has another hash now. Clear the alarm', sh`${voterCommand(model)} alarm disarm`),
+    step(
+      `${isAlarmOfRemoved(model) ? 'Its member is gone' : 'No voter has another hash now'}. Clear the alarm`,
+      sh`${voterCommand(model)} alarm disarm`,
+    ),
   ],
   'check-again': ({ facts }) => [step('Check again', sh`etcdkit ${[sh`doctor`, clusterFlags(facts)]}`)],
 };

@@ -133,9 +133,16 @@ export function readRancherServers(root: Root): Host[] {
       (kind) =>
         hasEtcd(root, rancherServerDirectory(root, kind)) ||
         lacksDisk(root, kind) ||
-        isFormerFounder(root, kind),
+        isFormerFounder(root, kind) ||
+        hasBrokenConfig(root, kind),
     )
     .map((kind) => hostOf(root, kind));
+}
+
+/** The file that cannot be read may be the one that moves the data. */
+function hasBrokenConfig(root: Root, kind: RancherKind): boolean {
+  const hasSqlite = root.list(`${rancherServerDirectory(root, kind)}/db`).includes('state.db');
+  return hasRancherUnit(root, kind) && !hasSqlite && listConfigFaults(root, kind).length > 0;
 }
 
 /** The first start of a server writes its token. */

@@ -37,6 +37,11 @@ const OWNER_BY_CLAIM: Record<Exclude<Claim, typeof CLAIM.overflow>, Owner> = {
   [CLAIM.leaf]: OWNER.damaged,
 };
 
+interface BucketBytes {
+  bytes: number;
+  rowCount: number;
+}
+
 /** Bytes of the file by purpose. */
 export interface PageBytes {
   /** Keys and values in bucket `key`. */
@@ -46,7 +51,9 @@ export interface PageBytes {
   /** Unused space after the last row of each page. */
   unusedEnds: number;
   branches: number;
-  /** Leaf pages of the root bucket and of all other buckets. */
+  /** The other buckets that have pages of their own, by name. */
+  largeBuckets: ReadonlyMap<string, BucketBytes>;
+  /** Leaf pages of the root bucket, which hold the small buckets. */
   otherBuckets: number;
   metas: number;
   freelist: number;
@@ -89,6 +96,7 @@ export class PageMeasure {
   /** Row object that is reused for every record. Its offset and digest stay unset, because values are not read. */
   readonly #row: Row = { bytes: new Uint8Array(), size: 0, at: -1, digest: 0 };
   readonly #owners: Uint8Array;
+  readonly #largeBuckets = new Map<string, BucketBytes>();
   #records = 0;
   #elements = 0;
   #unusedEnds = 0;
@@ -196,6 +204,11 @@ export class PageMeasure {
 
   #accept(bucket: Bucket, leaf: Page, owner: Owner): boolean {
     if (!leaf.isInline && !this.#own(leaf, owner)) return false;
+    if (!leaf.isInline && owner === OWNER.otherBuckets) {
+      const sums = this.#largeBuckets.getOrInsert(bucket.label, { bytes: 0, rowCount: 0 });
+      sums.bytes += leaf.size;
+      sums.rowCount += leaf.count;
+    }
     this.#observe?.(bucket, leaf);
     return true;
   }
@@ -233,12 +246,14 @@ export class PageMeasure {
     }
     const inFile = Math.min(this.bolt.sizeBytes, contentSize);
     const used = byOwner.reduce((sum, bytes) => sum + bytes, 0) - byOwner[OWNER.none]!;
+    const largeBytes = this.#largeBuckets.values().reduce((sum, { bytes }) => sum + bytes, 0);
     return {
       records: this.#records,
       elements: this.#elements,
       unusedEnds: this.#unusedEnds,
       branches: byOwner[OWNER.branches]!,
-      otherBuckets: byOwner[OWNER.otherBuckets]! - this.#inRoot,
+      largeBuckets: this.#largeBuckets,
+      otherBuckets: byOwner[OWNER.otherBuckets]! - this.#inRoot - largeBytes,
       metas: byOwner[OWNER.metas]!,
       freelist: byOwner[OWNER.freelist]!,
       damaged: byOwner[OWNER.damaged]!,

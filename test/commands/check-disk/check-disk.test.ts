@@ -68,6 +68,17 @@ test('makes enough writes for a verdict, however short the duration is', async (
   assert.equal((await checkDisk(folder, options, context)).writeCount, 10);
 });
 
+test('removes the file of a killed run', async (t) => {
+  const folder = folderOn(t);
+  closeSync(openSync(join(folder, `.check-disk.etcdkit-${process.pid}-00000000`), 'w'));
+  await checkDisk(
+    folder,
+    OPTIONS,
+    withSyncTimes(t, () => 5),
+  );
+  assert.deepEqual(readdirSync(folder), []);
+});
+
 test('removes its file after an interruption', async (t) => {
   const folder = folderOn(t);
   const controller = new AbortController();

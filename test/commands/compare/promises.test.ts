@@ -222,8 +222,13 @@ describe('members with equal hashes at their common revision', () => {
     for (const given of [paths, paths.toReversed()]) {
       const report = await compare(given);
       assert.deepEqual([report.agreement?.groups.length, report.completeness?.isComplete], [2, false]);
-      assert.deepEqual(order(report)[0], [1, paths[2]]);
-      assert.doesNotMatch(plainText(compareText(toCompareResult(report))), /^Keep/m);
+      assert.deepEqual(
+        order(report),
+        given.map((path) => [1, path]),
+      );
+      const text = plainText(compareText(toCompareResult(report)));
+      assert.doesNotMatch(text, /^Keep|majority/m);
+      assert.match(unwrapped(text), /it has 1 key at revision 21.*etcdkit diff /s);
     }
   });
 

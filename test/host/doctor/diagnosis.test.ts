@@ -13,7 +13,7 @@ import { NEEDS, type NeedName } from '../../../src/host/doctor/gate.ts';
 import { LAWS, modelOf } from '../../../src/host/doctor/model.ts';
 import { findRefusal, findSource, planReplacement } from '../../../src/commands/member/replace-plan.ts';
 import { projectRoot } from '../../support/project.ts';
-import { diagnosisText } from '../../support/doctor-facts.ts';
+import { diagnosisText, examine } from '../../support/doctor-facts.ts';
 
 const FIRST_LINES = 15;
 const FOLDER = join(projectRoot(), 'test/host/doctor/states');
@@ -242,4 +242,31 @@ test('prints no command that can cost the quorum while a voter is down, unless i
       assert.doesNotMatch(steps.flatMap(({ commands }) => commands).join('\n'), UNGUARDED, name);
     }
   assert.ok(stateCount > 20, `only ${stateCount} states`);
+});
+
+test('names the member of an alarm, and clears that of a removed one as the runbook does', () => {
+  const facts = factsOf('corrupt-alarm-on-a-degraded-cluster');
+  const blame = (memberId: string): string => {
+    for (const { status } of [facts, ...facts.peers])
+      if (status) status.alarms = [{ type: 'corrupt', memberId }];
+    return textOf(facts);
+  };
+  const { id, name } = facts.store.members[0]!;
+  assert.match(blame(id), new RegExp(`alarm names ${name} .*not safe to clear`));
+  assert.match(blame('dead'), /member dead, which was removed.*Clear the alarm: .* alarm disarm/);
+});
+
+test('does not warn against clearing an alarm that only needs that', () => {
+  const facts = factsOf('systemd-nospace');
+  assert.match(textOf(facts), /Do not only clear/);
+  for (const { status } of [facts, ...facts.peers]) status!.quotaBytes = 100 * status!.sizeBytes;
+  assert.doesNotMatch(textOf(facts), /Do not only clear/);
+});
+
+test('names the configuration of k3s that hides its data', async (t) => {
+  const { cause } = await examine(t, {
+    'etc/systemd/system/k3s.service': '[Service]\nExecStart=/usr/local/bin/k3s server --cluster-init\n',
+    'etc/rancher/k3s/config.yaml': 'data-dir: /data/k3s\ntls-san:\n  - "api\n',
+  });
+  assert.match(cause!.proof[0]!, /config\.yaml: line \d is not valid YAML/);
 });

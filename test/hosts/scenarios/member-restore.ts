@@ -145,6 +145,9 @@ export const restoreKilled = (input: string): Scenario => ({
     ]) {
       await expectSuccess(operator, h1, `kill_at ${step} KILL ${words}`);
       await h1.reboot();
+      // The kubelet fails, and starts again, if containerd is not ready.
+      if (cluster.installation === 'kubeadm')
+        await h1.run('wait_until ctr version; systemctl restart kubelet');
     }
     await restoreAndJoin(cluster, operator, h1, words);
     assert.equal(await h1.run('find "$DATA_DIR" -name "*.etcdkit-new"'), '');

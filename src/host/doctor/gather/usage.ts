@@ -8,16 +8,17 @@ import type { ClusterModel } from '../model.ts';
 import { isNearQuota, USAGE_ROW_COUNT } from '../space.ts';
 import { keyText } from '../../../base/text/key-text.ts';
 import { measureSpace, type SpaceReport } from '../../../inspect/space/measure.ts';
-import { FREE_PAGES, OVERHEAD } from '../../../inspect/space/parts.ts';
+import { FREE_PAGES, LEASES, OVERHEAD, PREALLOCATED, sumCategories } from '../../../inspect/space/parts.ts';
 import { sumBytes } from '../../../inspect/space/rows.ts';
 
 /** Without room for a copy, the database is read in place. Even at its quota, it changes when a lease expires. */
 const TRIES = 3;
 
-const PART_USES = [
-  [FREE_PAGES, 'free'],
-  [OVERHEAD, 'overhead'],
-] as const;
+const PART_USES: Readonly<Record<string, UsageRow['use']>> = {
+  [FREE_PAGES]: 'free',
+  [OVERHEAD]: 'overhead',
+  [LEASES]: 'leases',
+};
 
 /** Returns whether the advice depends on the content of the database. */
 export function needsUsage(model: ClusterModel): boolean {
@@ -69,10 +70,9 @@ function listLargestRows({ rows, parts }: SpaceReport): UsageRow[] {
     sizeBytes: sumBytes(row),
     use: 2 * row.liveBytes >= sumBytes(row) ? 'live' : 'history',
   }));
-  const rest = PART_USES.map(([name, use]): UsageRow => {
-    const sizes = parts.filter(({ kind }) => kind === name).map(({ bytes }) => bytes);
-    return { name, sizeBytes: sizes.reduce((sum, bytes) => sum + bytes, 0), use };
-  });
+  const rest = sumCategories(parts.filter(({ what }) => what !== PREALLOCATED)).map(
+    ({ kind, what, bytes }): UsageRow => ({ name: what, sizeBytes: bytes, use: PART_USES[kind] ?? 'rows' }),
+  );
   const taking = [...groups, ...rest].filter(({ sizeBytes }) => sizeBytes > 0);
   return taking.sort((a, b) => b.sizeBytes - a.sizeBytes).slice(0, USAGE_ROW_COUNT);
 }
