@@ -28,7 +28,7 @@ export const migrateCommand = defineOperation({
   name: 'migrate',
   summary: "Migrate a stopped member's files to another etcd version",
   detail: [
-    'Changes the storage version as etcdutl does, and checks that the target version can start from the result. It first checks the pages of the database, and compares the records with the WAL. Without a fix, the change is one transaction in place.',
+    'Changes the storage version as etcdutl does, and checks that the target version can start from the result. It first checks the pages of the database, and the WAL. Without a fix, the change is one transaction in place, which destroys nothing. --dry-run and --fix-cluster-version also compare the records with the WAL.',
     'The cluster version is stored in the database, the newest .snap file and the WAL, and 3.7 before 3.7.4 cannot read v2 requests. If there are obstacles, they are reported and nothing is changed, unless --fix-cluster-version is set.',
     'In a cluster of several members, it refuses to lower the cluster version, migrate up to 3.7, cancel a downgrade or discard v2 data, even with --force; see "etcdkit runbook failed-upgrade".',
     'Only --dry-run takes an archive, or an input in S3.',

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { appendFileSync, chmodSync, linkSync } from 'node:fs';
 import { test } from 'node:test';
 import { v2Request } from '../../../src/format/proto/v2pb.ts';
+import { openDatabase } from '../../../src/store/database.ts';
 import { encodeIndex } from '../../../src/store/schema/rows.ts';
 import { migrate } from '../../../src/commands/migrate/migrate.ts';
 import { plainContext } from '../../../src/context.ts';
@@ -111,6 +112,36 @@ test('migrate rolls back a transaction that does not read back', async (t) => {
   assert.deepEqual(folder.buckets(DATABASE), before);
 });
 
+test('migrate in place keeps the older meta page, so verify and recover answer as before', async (t) => {
+  const folder = new Folder(t);
+  folder.change(DATABASE, changeValue);
+  const readOlderRoot = (): number => {
+    using database = openDatabase(folder.path(DATABASE));
+    return database.bolt.metas.slots[1 - database.bolt.live.page]!.meta!.root;
+  };
+  const answer = async (): Promise<unknown[]> => {
+    const { inputs } = JSON.parse((await folder.run('verify data --json', 3)).stdout);
+    const { verdict, revision, keyCount } = JSON.parse((await folder.run('recover data --json')).stdout);
+    return [
+      readOlderRoot(),
+      inputs[0].findings.map(({ code }: { code: string }) => code),
+      verdict,
+      revision,
+      keyCount,
+    ];
+  };
+  const before = await answer();
+  await folder.run(`migrate ${UP}`);
+  assert.deepEqual(await answer(), before);
+});
+
+test('migrate compares the records with the WAL before it replaces the file', async (t) => {
+  const folder = new Folder(t);
+  folder.change(DATABASE, changeValue);
+  linkSync(folder.path(DATABASE), folder.path('link.db'));
+  assert.match((await folder.run(`migrate ${UP} --json`, 3)).stdout, /"agreement\./);
+});
+
 for (const line of [UP, FIX])
   test(`migrate ${line} syncs its result`, (t) => assertDurable(new Folder(t), `migrate ${line}`));
 
@@ -192,7 +223,7 @@ failureTests('migrate', [
   failure('a WAL that ends before the database', UP, 3, 'log.', (folder) =>
     folder.change(SEGMENT, (bytes) => bytes.fill(0, 2160)),
   ),
-  ...[UP, FIX].map((line) =>
+  ...[`${UP} --dry-run`, FIX].map((line) =>
     failure(
       `a value that differs from the WAL, in ${line}`,
       line,
