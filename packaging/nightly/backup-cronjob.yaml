@@ -64,6 +64,7 @@ spec:
                 - backup
                 - $(DESTINATION)
                 - --source=control-plane-1 # Change: a name that no other job with this destination has.
+                - --compress=zstd
                 - --keep=7
                 - --keep-daily=14
                 - --keep-weekly=8

@@ -89,7 +89,7 @@ const LAYOUTS: readonly BackupLayout[] = [
     folder: { matches: (name, names) => name === 'v1' || names.some((child) => GARDENER_NAME.test(child)) },
   },
   { writer: 'Talos', backup: /\d{4}-\d\d-\d\dT[^/]+\.snap(?:\.zst)?(?:\.age)?$/ },
-  { writer: 'etcdkit', backup: new RegExp(NAME_FIGURES + /\.(?:db|tar)(?:\.gz)?(?:\.age)?$/.source) },
+  { writer: 'etcdkit', backup: new RegExp(NAME_FIGURES + /\.(?:db|tar)(?:\.gz|\.zst)?(?:\.age)?$/.source) },
 ];
 
 const CHECKSUM_NAME = /\.(?:md5|sha\d*)(?:sum)?$|\.(?:asc|sig)$|^(?:md5|sha\d+)sums$/i;

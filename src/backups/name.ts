@@ -31,7 +31,7 @@ export interface BackupName {
   rules: string;
   /** Undefined before version 3. */
   seal: Seal | undefined;
-  extension: '.db.gz' | '.db.gz.age' | '.tar.gz.age';
+  extension: `.db.${'gz' | 'zst'}` | `.${'db' | 'tar'}.${'gz' | 'zst'}.age`;
   mark: BackupMark;
 }
 
@@ -53,7 +53,7 @@ const NAME = new RegExp(
     /^etcd-(\d{4})(\d\d)(\d\dT\d\d)(\d\d)(\d\d\.\d{3}Z)/.source,
     `-(?<cluster>[0-9a-f]{16})(?:-(?<source>${SOURCE}))?`,
     NAME_FIGURES,
-    /(?<extension>\.db\.gz|\.db\.gz\.age|\.tar\.gz\.age)(?:\.(?<failed>damaged|unchecked))?$/.source,
+    /(?<extension>\.db\.(?:gz|zst)|\.(?:db|tar)\.(?:gz|zst)\.age)(?:\.(?<failed>damaged|unchecked))?$/.source,
   ].join(''),
 );
 

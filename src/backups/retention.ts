@@ -147,7 +147,7 @@ function selectFirstOfPeriods(
 
 /** Keeps what no rule can replace. The number of these backups grows only with the number of cluster ids. */
 function pin({ past, falls, openFall, rivals }: Series, ruled: readonly StoredBackup[], keep: Keep): void {
-  const isBundle = ({ extension }: StoredBackup): boolean => extension === '.tar.gz.age';
+  const isBundle = ({ extension }: StoredBackup): boolean => extension.startsWith('.tar.');
   for (const own of Map.groupBy(ruled.filter(isGood), (backup) => backup.rules).values())
     keep('included-files', [own.findLast(isBundle)]);
   // Without the backup after it, a fall would move to a later one, or vanish with its pin.

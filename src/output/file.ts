@@ -70,12 +70,13 @@ export class OutputFile {
     else await this.#compress(chunks, source.size);
   }
 
-  /** Writes the gzip file, and commits it once the archive reader has returned the same content. */
+  /** Writes the compressed file, and commits it once the archive reader has returned the same content. */
   async #compress(plain: AsyncIterable<Uint8Array>, sizeBytes: number): Promise<void> {
     const { writeArchive } = await import('../format/archive/writer.ts');
     const { deliver } = await import('./delivery.ts');
     const { assertReadsBack } = await import('./read-back.ts');
     const name = this.#name;
+    const format = detectOutputForm(name) === 'zst' ? 'db.zst' : 'db.gz';
     const hash = createHash('sha256');
     async function* chunks(): AsyncGenerator<Uint8Array> {
       for await (const chunk of plain) {
@@ -86,7 +87,7 @@ export class OutputFile {
     await deliver(
       { file: name, mode: PRIVATE_MODE, canReplace: this.#canReplace },
       {
-        send: (write) => writeArchive([{ name, sizeBytes, chunks }], 'db.gz', write),
+        send: (write) => writeArchive([{ name, sizeBytes, chunks }], format, write),
         verify: (file) =>
           assertReadsBack(file, [{ name, sha256: hash.digest('hex') }], this.#context.signal, {
             progress: this.#context.progress?.('reading back'),

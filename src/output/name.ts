@@ -3,29 +3,31 @@ import { statSync } from 'node:fs';
 import { UsageError } from '../errors.ts';
 
 /**
- * The names that an output accepts. `plain`: the path of a file or directory. `stream`: also standard output and
- * gzip. `archive`: also other archives, whose suffix the command checks.
+ * The names that an output accepts. `plain`: the path of a file or directory. `file`: also gzip and zstd. `stream`: also
+ * standard output. `archive`: also other archives, whose suffix the command checks.
  */
-export type OutputKind = 'plain' | 'stream' | 'archive';
+export type OutputKind = 'plain' | 'file' | 'stream' | 'archive';
 
-/** The form that a name asks for. `packed` is any archive, compression or encryption other than plain gzip. */
-export type OutputForm = 'plain' | 'stdout' | 'gzip' | 'packed';
+/** The form that a name asks for. `packed` is any archive, compression or encryption other than plain gzip or zstd. */
+export type OutputForm = 'plain' | 'stdout' | 'gz' | 'zst' | 'packed';
 
 const STDOUT_NAMES = ['-', '/dev/stdout', '/dev/fd/1', '/proc/self/fd/1'];
-const PACKED_SUFFIX = /\.(?:tar\.gz|tar|t[gx]z|tbz2?|zip|7z|xz|zstd?|bz2|lz4|age|gpg)$/i;
+export const COMPRESSED_SUFFIX = /\.(gz|zst)$/i;
+const PACKED_SUFFIX = /\.(?:tar\.(?:gz|zst)|tar|t[gx]z|tbz2?|zip|7z|xz|zstd|bz2|lz4|age|gpg)$/i;
 /** Links to the open files of a process. A rename would replace the link. */
 const DESCRIPTOR = /^\/dev\/(?:std(?:in|err)$|fd\/)|^\/proc\/[^/]+\/fd\//;
 
 const ACCEPTED: Readonly<Record<OutputKind, readonly OutputForm[]>> = {
   plain: ['plain'],
-  stream: ['plain', 'stdout', 'gzip'],
-  archive: ['plain', 'stdout', 'gzip', 'packed'],
+  file: ['plain', 'gz', 'zst'],
+  stream: ['plain', 'gz', 'zst', 'stdout'],
+  archive: ['plain', 'gz', 'zst', 'stdout', 'packed'],
 };
 
 export function detectOutputForm(name: string): OutputForm {
   if (STDOUT_NAMES.includes(name)) return 'stdout';
   if (PACKED_SUFFIX.test(name)) return 'packed';
-  return /\.gz$/i.test(name) ? 'gzip' : 'plain';
+  return (COMPRESSED_SUFFIX.exec(name)?.[1]?.toLowerCase() as 'gz' | 'zst' | undefined) ?? 'plain';
 }
 
 /** Throws `usage.arguments` unless an output of this kind can be what its name means. `label` names the output. */
@@ -45,14 +47,16 @@ export function assertOutputName(name: string, kind: OutputKind, label: string):
   if (form === 'stdout') {
     if (!ACCEPTED[kind].includes(form)) refuse('to standard output', 'give a path');
   } else if (!ACCEPTED[kind].includes(form)) {
-    const suffix = PACKED_SUFFIX.exec(name)?.[0] ?? name.slice(-'.gz'.length);
+    const [suffix] = PACKED_SUFFIX.exec(name) ?? COMPRESSED_SUFFIX.exec(name)!;
     const hint =
       kind === 'plain'
         ? `choose a name without ${suffix}, and pack the result afterwards`
-        : `end the name in .gz instead of ${suffix}, or pipe the output of - to another program`;
+        : `end the name in .gz or .zst instead of ${suffix}${kind === 'file' ? '' : ', or pipe the output of - to another program'}`;
     refuse(`the format ${suffix} that the name ${name} asks for`, hint);
   } else if (DESCRIPTOR.test(name) || isSpecialFile(name)) {
-    const hint = kind === 'plain' ? 'give another path' : 'use - for standard output, and redirect that';
+    const hint = ACCEPTED[kind].includes('stdout')
+      ? 'use - for standard output, and redirect that'
+      : 'give another path';
     refuse(`to ${name}, which is a device, pipe or socket`, hint);
   }
 }

@@ -4,7 +4,7 @@ import { basename, dirname, resolve } from 'node:path';
 import { disposableList } from '../base/closing.ts';
 import { render } from '../base/text/render.ts';
 import { nearestExisting } from '../base/fs/directory.ts';
-import { commitAllNew, type StagedFile, stagedList, stageFile } from '../base/fs/staging.ts';
+import { rollBack, type StagedFile, stageFile } from '../base/fs/staging.ts';
 import { Pacer } from '../base/work/pacer.ts';
 import {
   affectedBy,
@@ -34,6 +34,7 @@ import { listMemberFiles, mayHoldData } from '../input/member-files.ts';
 import { readTakenAtMs } from '../input/taken-at.ts';
 import { isS3Url } from '../input/s3/url.ts';
 import { schemaOfView } from '../datadir/schema-reader.ts';
+import { OutputFile } from '../output/file.ts';
 import { type Audit, auditResult } from './audit/audit.ts';
 import { InputFacts } from './evidence/facts.ts';
 import { RecoveryInputs } from './planner/inputs/inputs.ts';
@@ -240,19 +241,27 @@ async function writeRecovery(
   const began = performance.now();
   using recovery = await openRecovery(inputs, options, context);
   const { report } = recovery;
-  using staged = stagedList<StagedFile>();
-  const stage = (path: string): StagedFile =>
-    staged[staged.push(stageFile(context.disk, path, { mode: FILE_MODE })) - 1]!;
-  const shown = render(report.losses, context);
-  if (options.lost !== undefined) writeLost(shown, recovery.affectedKeys(), stage(options.lost));
+  const { lost, output } = options;
+  using list = lost === undefined ? undefined : stageFile(context.disk, lost, { mode: FILE_MODE });
+  if (list) writeLost(render(report.losses, context), recovery.affectedKeys(), list);
   recovery.releaseKeys();
-  if (options.output !== undefined) {
-    const { sizeBytes, sha256 } = await recovery.write(stage(options.output), 'recover');
-    report.backup = { path: options.output, sizeBytes, sha256 };
+  const commitList = (): void => {
+    recovery.assertUnchanged();
+    list?.commitNew();
+  };
+  try {
+    if (output === undefined) commitList();
+    else
+      await new OutputFile(output, {}, context).write(async (staged) => {
+        const { sizeBytes, sha256 } = await recovery.write(staged, 'recover');
+        report.backup = { path: output, sizeBytes, sha256 };
+        // The backup is committed last, so it never exists without its list of losses.
+        commitList();
+      });
+  } catch (error) {
+    if (list) rollBack([list]);
+    throw error;
   }
-  recovery.assertUnchanged();
-  // The backup is committed last, so it never exists without its list of losses.
-  commitAllNew(staged);
   return { ...report, tookMs: performance.now() - began };
 }
 

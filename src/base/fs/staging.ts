@@ -135,27 +135,18 @@ export async function commit(
     for (const target of staged) target.commit();
     if (verify) await verify();
   } catch (error) {
-    // The rollback stops at its first error and leaves the earlier targets committed. A crash during the commit could
-    // have left the same state.
-    ignoreErrors(() => {
-      for (const target of staged.toReversed()) target.rollback();
-    });
+    rollBack(staged);
     throw error;
   }
   const left = staged.flatMap((target) => target.finish?.(log) ?? []);
   if (left.length > 0) log?.warn({ files: left }, 'old files could not be removed; nothing needs them');
 }
 
-/** Commits new files in order, without replacing any. If a step fails, removes them in reverse order and rethrows. */
-export function commitAllNew(staged: readonly StagedFile[]): void {
-  try {
-    for (const file of staged) file.commitNew();
-  } catch (error) {
-    ignoreErrors(() => {
-      for (const file of staged.toReversed()) file.rollback();
-    });
-    throw error;
-  }
+/** Undoes commits in reverse order. It stops at its first error, which leaves a state that a crash could have left too. */
+export function rollBack(staged: readonly Staged[]): void {
+  ignoreErrors(() => {
+    for (const target of staged.toReversed()) target.rollback();
+  });
 }
 
 /** Returns a list whose disposal removes the targets that were not committed, and releases their locks. */

@@ -48,6 +48,8 @@ export interface BackupOptions
   extends RunOptions, ConnectionOptions, HostOptions, RetentionRules, SseOptions {
   /** Name of the series of this job. Defaults to a hash of the endpoints. */
   source?: string | undefined;
+  /** Defaults to `gzip`. `zstd` needs less than half of the CPU. */
+  compress?: 'gzip' | 'zstd' | undefined;
   /** Public keys of age, `age1…`. Each of their secret keys can decrypt the backup. */
   encryptTo?: readonly string[] | undefined;
   /** Files and folders to store with the backup, such as `/etc/kubernetes/pki`. It needs `encryptTo`. */
@@ -134,7 +136,8 @@ export async function backup(
   using _ = onDispose(() => scratch.remove());
   const warnings: string[] = [];
   const choice = await chooseMembers(server, context);
-  const form = { directory: scratch.path, warnings, encryptTo, included };
+  const compression = options.compress === 'zstd' ? 'zst' : 'gz';
+  const form = { directory: scratch.path, warnings, compression, encryptTo, included } as const;
   const keepsBytes = options.fromCommand?.isCompatible;
   const fetched = await fetchFromAny(server, { ...choice, ...form, keepsBytes }, context);
   const { timeMs, revision, keyCount, damage } = fetched;
@@ -146,8 +149,10 @@ export async function backup(
   if (fetched.keyFailure) failures.push(fetched.keyFailure);
   const listed = toListedFiles(folder, entries);
   const source = options.source ?? chooseDefaultSource(server, fetched.member, catalog(listed));
-  const encrypted = included.size > 0 ? '.tar.gz.age' : '.db.gz.age';
-  const extension = isEncrypted ? encrypted : '.db.gz';
+  const content = included.size > 0 ? 'tar' : 'db';
+  const extension = isEncrypted
+    ? (`.${content}.${compression}.age` as const)
+    : (`.db.${compression}` as const);
   const mark = chooseMark(damage, failures);
   const name = { timeMs, clusterId, source, revision, keyCount, extension, mark } as const;
   const { path, shortfall } = await storeBackup(

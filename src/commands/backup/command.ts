@@ -16,6 +16,12 @@ import { SSE_FLAGS } from './sse.ts';
 const FLAGS = {
   ...RETENTION_FLAGS,
   source: { kind: 'text', text: 'Name of this job in its file names (default: a hash of the endpoints)' },
+  compress: {
+    kind: 'choice',
+    words: ['gzip', 'zstd'],
+    default: 'gzip',
+    text: 'Compress with this method; zstd needs less than half of the CPU',
+  },
   'encrypt-to': {
     kind: 'list',
     keepsEmpty: true,

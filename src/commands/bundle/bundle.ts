@@ -45,8 +45,9 @@ import {
   type HashedPart,
   type ManifestOptions,
 } from './build-manifest.ts';
+import { holdsOnlyDatabase } from './container.ts';
 
-/** File format of a bundle. The format `db.gz` holds only the database and has no manifest. */
+/** File format of a bundle. */
 export type Container = ArchiveFormat;
 
 export interface CreateOptions {
@@ -123,7 +124,7 @@ async function create(
       { ...input, name: source, acceptLoss, opened, madeWith, madeAt },
       context,
     );
-    if (container === 'db.gz') await assertNothingLost(contents, source, context);
+    if (holdsOnlyDatabase(container)) await assertNothingLost(contents, source, context);
     const fingerprint = readMemberFingerprint(contents.input);
     const files = listFiles(contents, container, context);
     const content = {
@@ -230,17 +231,17 @@ async function assertNoV2Keys(
 
 type BundledFile = ArchiveFile & ExpectedPart;
 
-/** Returns the files of the bundle in order. `db.gz` has no manifest. */
+/** Returns the files of the bundle in order. */
 function listFiles(
   { manifest, parts }: BundleContents,
   container: Container,
   { signal, progress }: Context,
 ): BundledFile[] {
   const pacer = new Pacer({ signal, progress: progress?.('bundling') });
-  const chosen = container === 'db.gz' ? parts.slice(0, 1) : parts;
+  const chosen = holdsOnlyDatabase(container) ? parts.slice(0, 1) : parts;
   const tally = { done: 0, total: chosen.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0) };
   const files = chosen.map((part) => ({ ...part, chunks: () => readPart(part, pacer, tally) }));
-  if (container === 'db.gz') return files;
+  if (holdsOnlyDatabase(container)) return files;
   const text = encodeManifest(manifest);
   const first = {
     name: MANIFEST_NAME,

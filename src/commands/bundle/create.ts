@@ -14,7 +14,7 @@ import { type Container, createBundle } from './bundle.ts';
 
 /** The options of `bundleCreate`. It needs either `output` or `toCommand`. */
 export interface BundleCreateOptions extends RunOptions, ConnectionOptions {
-  /** Path of the bundle, which must not exist. It ends in `.tar.gz`, `.tgz`, `.tar` or `.db.gz`. */
+  /** Path of the bundle, which must not exist. It ends in `.tar.gz`, `.tgz`, `.tar.zst`, `.tar`, `.db.gz` or `.db.zst`. */
   output?: string | undefined;
   /** Shell command that receives the bundle as a `.tar.gz` on its standard input. */
   toCommand?: string | undefined;
@@ -36,8 +36,8 @@ export interface BundleCreateResult extends Warned {
   output: string | null;
   /** The shell command that has received the bundle. */
   toCommand: string | null;
-  /** File format. A `db.gz` has only the first part, and no manifest. */
-  container: 'tar.gz' | 'tar' | 'db.gz';
+  /** File format. A `db.gz` or a `db.zst` has only the first part, and no manifest. */
+  container: 'tar.gz' | 'tar.zst' | 'tar' | 'db.gz' | 'db.zst';
   /** Kind of content, as the manifest names it. */
   kind: BundleKind;
   /** Schema version, such as `3.6`. */
@@ -177,8 +177,10 @@ function readTime(epoch: string | undefined): Date {
 const CONTAINERS: readonly (readonly [ending: string, container: Container])[] = [
   ['.tar.gz', 'tar.gz'],
   ['.tgz', 'tar.gz'],
+  ['.tar.zst', 'tar.zst'],
   ['.tar', 'tar'],
   ['.db.gz', 'db.gz'],
+  ['.db.zst', 'db.zst'],
 ];
 
 function readTarget(

@@ -3,6 +3,7 @@ import { escapeControls } from '../../base/text/go-text.ts';
 import { humanizeBytes } from '../../base/text/humanize.ts';
 import { detectOutputForm } from '../../output/name.ts';
 import { labeledLine as line } from '../../ui/print/text.ts';
+import { holdsOnlyDatabase } from './container.ts';
 import type { BundleCreateResult } from './create.ts';
 
 export function bundleText(result: BundleCreateResult): string {
@@ -12,7 +13,7 @@ export function bundleText(result: BundleCreateResult): string {
   let text = `${escapeControls(`bundled ${result.paths[0] ?? result.endpoint} as ${target}`)}\n`;
   text += line('content', describeKind(result));
   text += line('revision', describeRevision(result));
-  const isAlone = result.container === 'db.gz';
+  const isAlone = holdsOnlyDatabase(result.container);
   if (wal && !isAlone) {
     const { firstIndex, lastIndex, lastTerm } = wal;
     const applied = result.consistentIndex ?? 0;
@@ -24,7 +25,8 @@ export function bundleText(result: BundleCreateResult): string {
     text += line('part', `${name}, ${humanizeBytes(sizeBytes)}${without}`);
   }
   for (const { code, message } of result.recordedDamage) text += line('DAMAGED', `${code}: ${message}`);
-  if (isAlone) text += line('note', 'a .db.gz has no manifest: verify the database after the transfer');
+  if (isAlone)
+    text += line('note', `a .${result.container} has no manifest: verify the database after the transfer`);
   text += line('bundle', humanizeBytes(result.sizeBytes));
   text += line('note', 'it holds all secrets of the cluster');
   return text + line('SHA-256', result.sha256);

@@ -16,7 +16,7 @@ const FLAGS = {
   output: {
     ...SHARED_FLAGS.output,
     writes: 'stream',
-    text: 'Write the backup to this new file; - is stdout, and .gz is gzip',
+    text: 'Write the backup to this new file; - is stdout, and .gz or .zst compresses',
   },
   compact: {
     kind: 'text',

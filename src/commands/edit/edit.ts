@@ -65,7 +65,7 @@ import { type EditChanges, makeChanges } from './changes.ts';
 
 /** The options of `edit`. */
 export interface EditOptions extends RunOptions, ChangeOptions {
-  /** Path of the backup to create. It must not exist, and `.gz` is gzip. A dry run needs none. */
+  /** Path of the backup to create. It must not exist, and `.gz` or `.zst` compresses it. A dry run needs none. */
   output?: string | undefined;
   /** WAL directory of the input, if it is outside its data directory. */
   walDir?: string | undefined;

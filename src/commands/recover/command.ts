@@ -7,7 +7,11 @@ import { SHARED_FLAGS } from '../../ui/shared-flags.ts';
 import { recoverText } from './print.ts';
 
 const FLAGS = {
-  output: SHARED_FLAGS.output,
+  output: {
+    ...SHARED_FLAGS.output,
+    writes: 'file',
+    text: 'Write the backup to this new file; .gz or .zst compresses',
+  },
   until: SHARED_FLAGS.until,
   backups: SHARED_FLAGS.backups,
   'keep-tail': SHARED_FLAGS['keep-tail'],

@@ -11,7 +11,7 @@ const FLAGS = {
   output: {
     ...SHARED_FLAGS.output,
     writes: 'stream',
-    text: 'Write the HTML to this new file; - is stdout, and .gz is gzip',
+    text: 'Write the HTML to this new file; - is stdout, and .gz or .zst compresses',
     isRequired: true,
   },
   'show-keys': { kind: 'boolean', text: 'Name all keys, also those that are not Kubernetes objects' },

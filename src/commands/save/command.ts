@@ -14,7 +14,7 @@ const FLAGS = {
   output: {
     ...SHARED_FLAGS.output,
     writes: 'stream',
-    text: 'Write the backup to this new file; - is stdout, and .gz is gzip',
+    text: 'Write the backup to this new file; - is stdout, and .gz or .zst compresses',
     isRequired: true,
   },
   'target-version': SHARED_FLAGS['target-version'],

@@ -7,7 +7,7 @@ import type { RunOptions } from '../../ui/options.ts';
 
 /** The options of `save`. Without `dataDir` and `endpoints`, it saves the etcd of this host. */
 export interface SaveOptions extends RunOptions, ConnectionOptions, HostOptions {
-  /** Path of the backup, which must not exist. A name that ends in `.gz` is compressed. */
+  /** Path of the backup, which must not exist. A name that ends in `.gz` or `.zst` is compressed. */
   output: string;
   /** Data directory of a stopped member. The options below require it. */
   dataDir?: string | undefined;

@@ -449,7 +449,7 @@ function readOutputs(settings: Settings): string[] {
   if (given.includes('/dev/null')) return [];
   const outputs = given.length === 0 ? ['default'] : given;
   // Unlike other outputs, a log may go to a device or a pipe.
-  for (const output of outputs.filter((name) => ['gzip', 'packed'].includes(detectOutputForm(name))))
+  for (const output of outputs.filter((name) => !['plain', 'stdout'].includes(detectOutputForm(name))))
     assertOutputName(output, 'plain', settings.origin('log-outputs'));
   return [
     ...new Set(outputs.map((name) => (name === 'default' ? 'stderr' : name === '-' ? 'stdout' : name))),

@@ -42,6 +42,7 @@ export function containerOf(path: string): Container | undefined {
 
 const EXTENSIONS = [
   { pattern: /\.t?gz$/i, code: 'bundle.gzip', what: 'gzip' },
+  { pattern: /\.zst$/i, code: 'bundle.zstd', what: 'zstd' },
   { pattern: /\.tar$/i, code: 'bundle.tar', what: 'a tar archive' },
   { pattern: /\.zip$/i, code: 'bundle.zip', what: 'a zip archive' },
 ] as const;

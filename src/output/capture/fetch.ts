@@ -22,12 +22,12 @@ import { formatId } from '../../format/ids.ts';
 import { type Context, showWait } from '../../context.ts';
 import { step } from '../../base/text/step.ts';
 import { OutputFile } from '../file.ts';
-import { detectOutputForm } from '../name.ts';
+import { COMPRESSED_SUFFIX, detectOutputForm } from '../name.ts';
 import { assertBackupUndamaged } from '../write-backup.ts';
 import { FreePageZeroing } from '../zeroing.ts';
 
 export interface FetchOptions extends Omit<EndpointOptions, 'fallbacks'> {
-  /** Path of the backup to create. It must not exist, unless `canReplace` is set. `-` is stdout, and `.gz` is gzip. */
+  /** Path of the backup to create. It must not exist, unless `canReplace` is set. `-` is stdout, and `.gz` and `.zst` compress. */
   output: string;
   /** Replaces an existing file atomically, once the new backup is verified. */
   canReplace?: boolean | undefined;
@@ -94,7 +94,7 @@ function keepFailed(
 ): ToolError {
   const isUnchecked = leavesUnchecked(findingOf(error));
   // The staged file is never compressed. For standard output, it lies in the temporary directory.
-  const stem = `${staged.path.replace(/\.gz$/i, '')}.${isUnchecked ? 'unchecked' : 'damaged'}`;
+  const stem = `${staged.path.replace(COMPRESSED_SUFFIX, '')}.${isUnchecked ? 'unchecked' : 'damaged'}`;
   const keepsEarlier = !canReplace && detectOutputForm(output) !== 'stdout';
   let kept = stem;
   if (keepsEarlier) for (let number = 2; isThere(kept); number++) kept = `${stem}-${number}`;

@@ -24,6 +24,7 @@ const TESTS = flagEffectTests(
     'keep-daily': [JOB, '--keep-daily 2', OLDEST, serveBesideBackups('d2')],
     'keep-weekly': [JOB, '--keep-weekly 2', OLDEST, serveBesideBackups('w2')],
     'keep-monthly': [JOB, '--keep-monthly 2', OLDEST, serveBesideBackups('m2')],
+    compress: [JOB, '--compress zstd', /\.db\.zst/, serveBesideBackups('')],
     source: ['backup backups --endpoints 127.0.0.1:0', '--source a/b', /--source needs/],
     'encrypt-to': ['backup backups --endpoints 127.0.0.1:0', '--encrypt-to wrong', /not a public key/],
     include: [

@@ -3,7 +3,8 @@ import { createHash } from 'node:crypto';
 import { buffer } from 'node:stream/consumers';
 import { test } from 'node:test';
 import { gunzipSync, gzipSync, inflateRawSync } from 'node:zlib';
-import { BLOCK_SIZE, gzipChunks } from '../../../src/format/archive/gzip.ts';
+import { BLOCK_SIZE } from '../../../src/format/archive/blocks.ts';
+import { gzipChunks } from '../../../src/format/archive/gzip.ts';
 
 /** Returns bytes that repeat every 20,011, and change slowly. A wrong dictionary or a reused block shows in them. */
 function contentOf(sizeBytes: number): Buffer {

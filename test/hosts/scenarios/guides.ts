@@ -38,7 +38,7 @@ export const nightlyBackup: Scenario = {
     await follow(operator, h1, 'installBinary');
     await follow(operator, h1, 'nightlyBackup', `etcdkit-${VERSION}-${PLATFORM}`);
     await h1.run('systemctl is-active etcdkit-backup.timer');
-    await h1.run('gunzip -c /var/backups/etcd/*.gz | grep -qaF /rig/0/50');
+    await h1.run('etcdkit kv ls /var/backups/etcd/*.zst | grep -F /rig/0/50');
     await h1.run('systemctl disable --now etcdkit-backup.timer');
     await follow(operator, h1, 'backupAlert', `etcdkit-${VERSION}-${PLATFORM}`);
     await follow(operator, h1, 'weeklyDrill', `etcdkit-${VERSION}-${PLATFORM}`);
@@ -72,8 +72,8 @@ async function assertTakesDestination(host: Host): Promise<void> {
     systemd-run -q --unit jobs-s3 /rig/bin/rclone serve s3 ~/jobs --addr 127.0.0.1:8334 --auth-key key,secret --config ''
     wait_until curl -s http://127.0.0.1:8334
     printf '%s\\n' AWS_ENDPOINT_URL=http://127.0.0.1:8334 AWS_ACCESS_KEY_ID=key AWS_SECRET_ACCESS_KEY=secret >>/etc/etcdkit.env`);
-  await host.run(`${runJobs('s3://backups/etcd')}; ls jobs/backups/etcd/*.gz`);
-  await host.run(`${runJobs('/srv/backups')}; ls /srv/backups/*.gz`);
+  await host.run(`${runJobs('s3://backups/etcd')}; ls jobs/backups/etcd/*.zst`);
+  await host.run(`${runJobs('/srv/backups')}; ls /srv/backups/*.zst`);
   assert.notEqual((await host.attempt(runJobs('/var/tmp/backups'))).status, 0);
   await host.waitUntil(`journalctl -u etcdkit-backup -o cat -g '^DESTINATION must be'`);
   await host.run('cp etcdkit.env /etc/; systemctl stop jobs-s3; systemctl reset-failed etcdkit-backup');
