@@ -110,3 +110,9 @@ test('the result of a partial recovery is in doubt', async (t) => {
   assert.match((await folder.run('kv get partial.db k', 3)).stderr, /partial recovery/);
   await folder.run('du partial.db');
 });
+
+test('a skipped deletion without an end is a doubt for every later key', async (t) => {
+  const folder = await withTail(t, { deleteRange: { key: Buffer.from('l'), rangeEnd: Uint8Array.of(0) } });
+  await folder.run('kv get data other', 3);
+  await folder.run('kv get data k');
+});

@@ -222,3 +222,10 @@ failureTests('defrag', [
   { when: 'a file without a target', line: 'backup.db', exitCode: 2, code: 'io.not-a-directory' },
   { when: 'two targets', line: `${COPY} --in-place`, exitCode: 2, code: 'usage' },
 ]);
+
+test('defrag writes a private output, whatever the mode of its input', async (t) => {
+  const folder = new Folder(t);
+  chmodSync(folder.path('backup.db'), 0o644);
+  await folder.run('defrag backup.db -o out.db');
+  assert.equal(folder.mode('out.db'), '600');
+});

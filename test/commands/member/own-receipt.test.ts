@@ -63,4 +63,6 @@ test('a receipt fits its data after a commit, but not with another state, cluste
     await assert.rejects(assertOwnReceipt(encodeReceipt({ ...receipt, ...over }), local, context), {
       message: /changed since the receipt/,
     });
+  rmSync(walPath(host.dataDir), { recursive: true });
+  await assert.rejects(assertOwnReceipt(encodeReceipt(receipt), local, context), /changed since the receipt/);
 });

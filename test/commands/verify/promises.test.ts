@@ -1,6 +1,6 @@
 /** The promises of `verify`, on files of real etcd. */
 import assert from 'node:assert/strict';
-import { rmSync, utimesSync } from 'node:fs';
+import { mkdirSync, rmSync, symlinkSync, utimesSync } from 'node:fs';
 import { test } from 'node:test';
 import { encodeIndex } from '../../../src/store/schema/rows.ts';
 import { buildDatabase, put, sealed } from '../../store/database-builder.ts';
@@ -186,4 +186,13 @@ test('verify checks every backup of a folder, and the age of the newest', async 
   await folder.run('verify all --newest 2');
   await folder.run('verify all --exclude c.db');
   await folder.run('verify all --exclude *.db', 1);
+});
+
+test('verify --recursive fails for a folder that it could not check', async (t) => {
+  const folder = new Folder(t);
+  mkdirSync(folder.path('fleet/a'), { recursive: true });
+  folder.write('fleet/a/backup.db', folder.read('backup.db'));
+  await folder.run('verify --recursive fleet');
+  symlinkSync('..', folder.path('fleet/a/up'));
+  await folder.run('verify --recursive fleet', 1);
 });

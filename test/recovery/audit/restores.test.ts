@@ -29,8 +29,9 @@ async function twoRestores(
   {
     commonCount,
     laterCount,
+    common = heartbeats(commonCount, 'leader'),
     abandoned = [put('abandoned'), ...heartbeats(2, 'abandoned')],
-  }: { commonCount: number; laterCount: number; abandoned?: Request[] },
+  }: { commonCount: number; laterCount: number; common?: Request[]; abandoned?: Request[] },
 ): Promise<Record<'abandoned' | 'own' | 'directory', string>> {
   const backups: Input[] = [];
   const [moment] = await simulate(randomFor(1, 1), async (cluster) => {
@@ -40,7 +41,7 @@ async function twoRestores(
     apply(cluster, abandoned);
     for (const backup of [await cluster.backUp(cluster.members[0]!), early]) {
       await cluster.start(1, { backup, hasNewToken: false });
-      apply(cluster, heartbeats(commonCount, 'leader'));
+      apply(cluster, common);
       backups.push(await cluster.backUp(cluster.members[0]!));
     }
     apply(cluster, heartbeats(laterCount, 'later'));
@@ -69,6 +70,12 @@ test('takes the end from the WAL of a restored member only after 16 common write
   assert.equal(await verdictOf([walPath(few.directory), few.abandoned]), 'CONSISTENT with limits');
   const many = await twoRestores(t, { commonCount: 16, laterCount: 0 });
   assert.equal(await verdictOf([walPath(many.directory), many.own]), 'CONSISTENT');
+});
+
+test('takes no equal writes without an anchor for a proof of one history', async (t) => {
+  const common = [put('x', '1'), put('x', '1')];
+  const { directory, abandoned } = await twoRestores(t, { commonCount: 0, common, laterCount: 3 });
+  assert.equal(await verdictOf([walPath(directory), abandoned]), 'PARTIAL');
 });
 
 describe('with a point that the restored member has compacted', () => {
