@@ -78,12 +78,14 @@ test('every output refuses the names that it cannot follow, before any work', as
       '/dev/stdout',
       'a.gz',
       'a.GZ',
+      'a.zst',
       'a.tgz',
       'a.tar',
       'a.zip',
       '/dev/null',
     ],
-    stream: ['~/a', 'a.tar.gz', 'a.TGZ', 'a.tar', 'a.zip', 'a.zst', '/dev/null', '/dev/stderr'],
+    file: ['~/a', '-', 'a.tar.gz', 'a.zip', '/dev/null'],
+    stream: ['~/a', 'a.tar.gz', 'a.TGZ', 'a.tar', 'a.zip', 'a.tar.zst', '/dev/null', '/dev/stderr'],
     archive: ['~/a.tar', '/dev/null'],
   };
   for (const { name, flags, operands, required = [] } of commands) {

@@ -121,7 +121,7 @@ test('migrate in place keeps the older meta page, so verify and recover answer a
   };
   const answer = async (): Promise<unknown[]> => {
     const { inputs } = JSON.parse((await folder.run('verify data --json', 3)).stdout);
-    const { verdict, revision, keyCount } = JSON.parse((await folder.run('recover data --json')).stdout);
+    const { verdict, revision, keyCount } = JSON.parse((await folder.run('recover data --json', 3)).stdout);
     return [
       readOlderRoot(),
       inputs[0].findings.map(({ code }: { code: string }) => code),
