@@ -5,11 +5,11 @@ import { formatId } from '../format/ids.ts';
 import type { MemberMessage } from '../format/proto/cluster-service.ts';
 import { ALARM_ACTION, ALARM_NAMES } from '../format/proto/rpcpb.ts';
 import { RpcError, STATUS } from '../rpc/status.ts';
-import { type Hint, type Step, step } from '../base/text/step.ts';
+import { type Hint, hintSteps, type Step, step } from '../base/text/step.ts';
 import { sh, type ShellText } from '../base/text/shell.ts';
 import { atHostOf } from '../format/urls.ts';
 import type { Client } from './client.ts';
-import { assertNoProxy } from './one-cluster.ts';
+import { assertNoProxy, assertOneCluster } from './one-cluster.ts';
 
 /** Default time in which a member must serve reads again. */
 const RECOVERY_MS = 300_000;
@@ -18,6 +18,9 @@ const RETRY_MS = 200;
 const STOPPED = 'so no further member is defragmented';
 const waitHint = (endpoint: string): Step =>
   step(`try again once ${endpoint} serves reads; if it does not, run on its host`, sh`etcdkit doctor`);
+
+/** A wiped or restored member can keep its id, so only both ids identify it. */
+type ListedMember = MemberMessage & { clusterId: bigint | undefined };
 
 /** The outcome for one member. */
 export interface MemberDefrag {
@@ -38,7 +41,7 @@ interface Reached {
 }
 
 /** A member with its sizes, or with the error for which they are unknown. */
-export type MemberSize = { member: MemberMessage } & (Reached | Required<MemberDefrag>);
+export type MemberSize = { member: ListedMember } & (Reached | Required<MemberDefrag>);
 
 /** Defragments the client's endpoints in their order, each within the client's deadline. Continues after a failure. */
 export async function* defragEndpoints(client: Client): AsyncGenerator<MemberDefrag, void> {
@@ -65,7 +68,7 @@ export interface DefragGuard {
 
 export interface ClusterDefragOptions {
   /** The members to defragment. Defaults to all voters, because etcd rejects the request at a learner. */
-  members?: readonly MemberMessage[] | undefined;
+  members?: readonly ListedMember[] | undefined;
   /** Without it, nothing is checked, as in etcdctl. */
   guard?: DefragGuard | undefined;
   /** Limit of each defragmentation and each wait. Without it, a defragmentation may take any time. */
@@ -87,6 +90,8 @@ export async function* defragMembers(
   { members, guard, timeoutMs, onLeaderTurn, onLearner, onWait }: ClusterDefragOptions = {},
 ): AsyncGenerator<MemberDefrag, void> {
   const wait = { timeoutMs: timeoutMs ?? RECOVERY_MS, onWait };
+  if (guard && client.endpoints.length > 1)
+    await assertOneCluster(client, { code: 'rpc.status', action: 'cannot defragment' });
   const all = await listMembers(client);
   const voters = all.filter(({ isLearner }) => !isLearner);
   const skipped = members ? [] : all.filter(({ isLearner }) => isLearner);
@@ -121,7 +126,7 @@ export async function* defragMembers(
 async function moveLeader(
   client: Client,
   leader: string,
-  { finished, all }: Record<'finished' | 'all', readonly MemberMessage[]>,
+  { finished, all }: Record<'finished' | 'all', readonly ListedMember[]>,
   wait: Wait,
 ): Promise<string | undefined> {
   for (const candidate of finished) {
@@ -156,7 +161,7 @@ export async function measureMembers(client: Client): Promise<MemberSize[]> {
  * Throws unless the voters other than `next` are a quorum that serves reads, and CORRUPT is not active. A member with a
  * damaged page does not survive its defragmentation. NOSPACE is no obstacle, because that is part of its cure.
  */
-export async function assertCanSpare(client: Client, next: MemberMessage, guard: DefragGuard): Promise<void> {
+export async function assertCanSpare(client: Client, next: ListedMember, guard: DefragGuard): Promise<void> {
   const { alarms } = await client.call('Alarm', { action: ALARM_ACTION.get });
   const corrupt = alarms.find(({ alarm }) => ALARM_NAMES[alarm] === 'CORRUPT');
   if (corrupt)
@@ -174,7 +179,7 @@ export async function assertCanSpare(client: Client, next: MemberMessage, guard:
   const { endpoint, cause } = failed;
   const isFull = alarms.some(({ alarm }) => ALARM_NAMES[alarm] === 'NOSPACE');
   let hint: Hint = waitHint(endpoint);
-  if (cause instanceof ToolError && cause.hint) hint = cause.hint;
+  if (cause instanceof ToolError && cause.hint) hint = hintSteps(cause);
   else if (isFull && serving.length > 0) {
     const ordered = serving.toSorted((a, b) => Number(a.isLeader) - Number(b.isLeader));
     hint = step(
@@ -205,20 +210,20 @@ async function checkVoters(client: Client): Promise<CheckedVoter[]> {
   return checked;
 }
 
-async function listMembers(client: Client): Promise<MemberMessage[]> {
-  const { members } = await client.call('MemberList', { linearizable: true });
+async function listMembers(client: Client): Promise<ListedMember[]> {
+  const { members, header } = await client.call('MemberList', { linearizable: true });
   assertNoProxy(members);
-  return members;
+  return members.map((member) => ({ ...member, clusterId: header?.clusterId }));
 }
 
 /** Yields each member once. The leader can change at any time, so each member is asked just before its turn. */
 async function* leaderLast(
   client: Client,
-  members: readonly MemberMessage[],
-  all: readonly MemberMessage[],
-): AsyncGenerator<{ member: MemberMessage; found: Reached | Required<MemberDefrag> }, void> {
+  members: readonly ListedMember[],
+  all: readonly ListedMember[],
+): AsyncGenerator<{ member: ListedMember; found: Reached | Required<MemberDefrag> }, void> {
   const pending = [...members];
-  const postponed = new Set<MemberMessage>();
+  const postponed = new Set<ListedMember>();
   for (let member = pending.shift(); member; member = pending.shift()) {
     const found = await reach(client, member, all);
     if ('leader' in found && found.leader === member.id && !postponed.has(member)) {
@@ -234,8 +239,8 @@ async function* leaderLast(
  */
 async function reach(
   client: Client,
-  { id, clientUrls, peerUrls: [peerUrl = ''] }: MemberMessage,
-  all: readonly MemberMessage[],
+  { id, clusterId, clientUrls, peerUrls: [peerUrl = ''] }: ListedMember,
+  all: readonly ListedMember[],
 ): Promise<Reached | Required<MemberDefrag>> {
   const began = performance.now();
   let error: Error = new ToolError('rpc.status', 'the member has not started');
@@ -248,6 +253,10 @@ async function reach(
       const { header, leader, dbSize, dbSizeInUse } = await client.at(endpoint).call('Status', {});
       // etcd reads the two sizes one after the other.
       const freeBytes = Math.max(0, dbSize - dbSizeInUse);
+      if (header?.clusterId !== clusterId)
+        throw new ToolError('rpc.status', 'it is of another cluster, as after a wipe or a restore', {
+          hint: step('run on its host', sh`etcdkit doctor`),
+        });
       if (header?.memberId === id) return { endpoint, leader, sizeBytes: dbSize, freeBytes };
       error = new ToolError('rpc.status', `member ${formatId(id)} advertises the URL of another member`, {
         hint: 'pass the own address of every member as the endpoints, and start any that is down',

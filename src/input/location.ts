@@ -18,12 +18,7 @@ export interface Location {
 /** Throws `s3.` and `io.` errors for a URL. A local error is left to the reader of the input. */
 export async function locate(operand: string, context: Context): Promise<Location> {
   if (isS3Url(operand)) return await locateInS3(operand, context);
-  assertNoOtherCloud(operand);
-  // The message omits the URL, because a presigned one is a secret.
-  if (/^https?:\/\//i.test(operand))
-    throw new UsageError('usage', 'cannot read a URL of HTTP', {
-      hint: 'pass s3://BUCKET/KEY, or download the file with curl and pass its path',
-    });
+  assertReadableScheme(operand);
   try {
     const isFolder = !findStreamSource(operand) && isDirectory(operand);
     return isFolder ? { folder: await readFolder(operand, context) } : {};
@@ -54,4 +49,14 @@ async function locateInS3(operand: string, context: Context): Promise<Location> 
   throw new ToolError('io.not-found', `there is no object at or below ${operand}`, {
     where: { file: operand },
   });
+}
+
+/** Throws `usage` for a URL that is not of S3. */
+export function assertReadableScheme(operand: string): void {
+  assertNoOtherCloud(operand);
+  // The message omits the URL, because a presigned one is a secret.
+  if (/^https?:\/\//i.test(operand))
+    throw new UsageError('usage', 'cannot read a URL of HTTP', {
+      hint: 'pass s3://BUCKET/KEY, or download the file with curl and pass its path',
+    });
 }

@@ -24,6 +24,8 @@ interface Script {
   /** The members to defragment. Defaults to all. */
   only?: bigint[];
   learner?: bigint;
+  /** The member that answers with its id, but for another cluster. */
+  foreign?: bigint;
   /** Returns the client URLs that member 2 advertises. */
   secondUrls?: (urls: readonly string[]) => string[];
 }
@@ -31,7 +33,7 @@ interface Script {
 /** Defragments three members. Returns their calls in order, the messages of the outcomes, and the final error. */
 async function defragThree(
   t: TestContext,
-  { leader, failures = {}, alarm, secondUrls, moves, only, learner }: Script,
+  { leader, failures = {}, alarm, secondUrls, moves, only, learner, foreign }: Script,
 ) {
   const calls: string[] = [];
   const urls: string[] = [];
@@ -49,9 +51,14 @@ async function defragThree(
     const { endpoint } = await fakeMember(t, {
       MemberList: () =>
         memberListResponse.encode({
+          header: { clusterId: 7n },
           members: ids.map((id, at) => ({ id, clientUrls: urlsOf(at), isLearner: id === learner })),
         }),
-      Status: () => statusResponse.encode({ header: { memberId }, leader: leader(calls) }),
+      Status: () =>
+        statusResponse.encode({
+          header: { memberId, clusterId: memberId === foreign ? 8n : 7n },
+          leader: leader(calls),
+        }),
       Alarm: () => API.Alarm.response.encode({ alarms: [{ memberId: 3n, alarm: alarm!(calls) }] }),
       Defragment: record(`defrag ${memberId}`),
       MoveLeader: (request) =>
@@ -65,7 +72,8 @@ async function defragThree(
   const client = clientOf(t, [urls[0]!], { failsFast: true });
   const { members } = await client.call('MemberList', {});
   const options = {
-    members: only && members.filter(({ id }) => only.includes(id)),
+    members:
+      only && members.filter(({ id }) => only.includes(id)).map((member) => ({ ...member, clusterId: 7n })),
     guard: alarm && { isStrict: true, commandFor: () => sh`defrag` },
     onWait: () => void outcomes.push('waiting'),
     onLearner: (endpoint: string) => void outcomes.push(`skipped ${urls.indexOf(endpoint) + 1}`),
@@ -88,6 +96,12 @@ test('defragments the leader last, and reads from each member before the next', 
     calls: 'defrag 2, read 2, defrag 3, read 3, defrag 1, read 1',
     outcomes: ['done', 'done', 'done'],
   });
+});
+
+test('counts no member of another cluster as a voter that serves', async (t) => {
+  const { calls, outcomes } = await defragThree(t, { leader: () => 1n, alarm: () => 0, foreign: 3n });
+  assert.doesNotMatch(calls, /defrag/);
+  assert.match(outcomes.join(), /is of another cluster/);
 });
 
 test('reports the learner that it skips', async (t) => {

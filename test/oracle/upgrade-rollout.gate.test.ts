@@ -1,7 +1,7 @@
 // `upgrade check` and `doctor` beside a real cluster whose members run different versions.
 // @needs etcd
 import assert from 'node:assert/strict';
-import { readFileSync, writeFileSync } from 'node:fs';
+import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { doctor, upgradeCheck, type UpgradeCheckResult } from '../../src/index.ts';
@@ -179,6 +179,21 @@ function connectionOf({ folder, nodes }: Site) {
   const [cacert, cert, key] = ['ca.crt', 'admin.crt', 'admin.key'].map((name) => join(folder, name));
   return { endpoints: [nodes[0].clientUrl], cacert, cert, key };
 }
+
+test('counts no wiped member that serves a cluster of its own', { skip }, async (t) => {
+  const site = await Site.start(t, 'systemd', '3.5');
+  const [, , c] = site.nodes;
+  await c.stop();
+  rmSync(join(c.dataDir, 'member'), { recursive: true });
+  c.configure({ 'initial-cluster': `c=${c.peerUrl}` });
+  await restart(c);
+  const flags = Object.entries(connectionOf(site)).map(([name, value]) => `--${name}=${String(value)}`);
+  const elsewhere = { environment: { ETCDKIT_ROOT: scratch(t) } };
+  const checked = await runCommand(['upgrade', 'check', '--to=3.6', ...flags], elsewhere);
+  assert.match(checked.stdout, /^Member c cannot serve/m);
+  const defrag = await runCommand(['ctl', ...flags, 'defrag', '--cluster', '--dry-run']);
+  assert.deepEqual([defrag.exitCode, /another cluster/.test(defrag.stderr)], [1, true], defrag.stderr);
+});
 
 test('learns the cluster version at ports without HTTP, and otherwise names no step', { skip }, async (t) => {
   const site = await Site.start(t, 'systemd', '3.5');

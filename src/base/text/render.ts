@@ -32,6 +32,9 @@ type Part =
 /** Only an error names a staged file by its final path, and a flag by its option. Other messages can be about a leftover. */
 type Kind = 'data' | 'sentence' | 'error';
 
+/** A command up to the `--` that ends its flags. */
+const UP_TO_OPERANDS = /^(?:'[^']*'|\\.|[^'\\])*?(?= -- |$)/;
+
 const PART = new RegExp(
   [
     String.raw`(?<loginPrefix>://[^\s"/:@]*:)[^\s"/]+@`,
@@ -65,7 +68,8 @@ function renderValue(value: unknown, outer: Kind, audience: Audience, copies: Ma
   const steps = hasHint ? hintSteps(value as { hint: string }) : attachedSteps(value);
   const copy = isError ? value : Array.isArray(value) ? [...value] : { ...value };
   copies.set(value, copy);
-  for (const key of new Set([...Object.keys(value), ...(isError ? ['message'] : [])]))
+  // The message, the stack and the cause of an error are not enumerable.
+  for (const key of isError ? Object.getOwnPropertyNames(value) : Object.keys(value))
     Reflect.set(copy, key, renderValue(Reflect.get(value, key), kind, audience, copies));
   if (steps.length === 0) return copy;
   const rendered = steps.map((one) => renderStep(one, kind, audience, hasHint));
@@ -79,7 +83,7 @@ function renderStep({ text, commands }: Step, kind: Kind, audience: Audience, is
   const renderCommand = (command: string): string => {
     const shown = renderText(command, kind, names ? { names } : {});
     const needsFlags = isHint && /^etcdkit (?!ctl )/.test(shown) && !shown.includes(inputFlags);
-    return needsFlags ? shown.replace(/ -- |$/, (end) => inputFlags + end) : shown;
+    return needsFlags ? shown.replace(UP_TO_OPERANDS, (start) => start + inputFlags) : shown;
   };
   return { text: renderText(text, kind, audience), commands: commands.map(renderCommand) };
 }

@@ -2,7 +2,7 @@
 import { formatDuration } from '../../base/text/duration.ts';
 import { humanizeBytes } from '../../base/text/humanize.ts';
 import { argument, joinedOption, option, sh, type ShellText } from '../../base/text/shell.ts';
-import { type Hint, step } from '../../base/text/step.ts';
+import { type Hint, hintSteps, step } from '../../base/text/step.ts';
 import { hintLines } from '../../ui/print/text.ts';
 import { ToolError } from '../../errors.ts';
 import { adviseOnAccess } from '../../client/with-client.ts';
@@ -237,7 +237,7 @@ async function printOutcomes(
 
 function adviseOnFailure(error: Error): Hint | undefined {
   if (error.message.includes('not supported for learner')) return LEARNER_STEP;
-  return (error instanceof ToolError && error.hint) || adviseOnAccess(error);
+  return error instanceof ToolError && error.hint ? hintSteps(error) : adviseOnAccess(error);
 }
 
 export function defragGauges(hasPassed: boolean, outcomes: readonly MemberDefrag[]): Gauge[] {

@@ -124,8 +124,8 @@ export class LocalMember {
   readonly #options: DiagnosisOptions;
   readonly #context: Context;
   #endMs = Infinity;
-  /** Set by a command that runs while other hosts are still stopped, although the cluster does not list them. */
-  hasStoppedPeers = false;
+  /** Set by a command that can run while other hosts are still stopped, although the cluster does not list them. */
+  mayHaveStoppedPeers = false;
 
   constructor(given: ExamineOptions & { compare?: boolean | undefined }, context: Context) {
     const options = readDiagnosisOptions(given, TIMEOUT_MS, context);
@@ -349,7 +349,7 @@ export class LocalMember {
     const kubectl = findKubectl(root);
     if (kubectl === undefined) this.#context.notice?.(API_NOT_CHECKED);
     // The endpoint of the cluster can lead to a host that is still to be started.
-    const includesEndpoint = absent.length === 0 && !this.hasStoppedPeers && !facts.host.awaited;
+    const includesEndpoint = absent.length === 0 && !this.mayHaveStoppedPeers && !facts.host.awaited;
     return kubectl && (await probeApiServer(root, kubectl, { includesEndpoint }));
   }
 

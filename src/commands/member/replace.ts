@@ -90,7 +90,8 @@ class Replacement {
     this.#user = userOf(user || undefined, password || undefined);
     if (options.stopped !== undefined) parseReceipt(options.stopped);
     this.#member = new LocalMember(options, context);
-    this.#member.hasStoppedPeers = options.copyFrom !== undefined;
+    // This is how the hosts join after a restore, one after another.
+    this.#member.mayHaveStoppedPeers = options.copyFrom !== undefined;
     this.#options = options;
     this.#context = context;
   }
@@ -194,6 +195,7 @@ class Replacement {
     const { facts, serving, entry } = model;
     const types = statusesOf(model).flatMap((status) => status.alarms.map(({ type }) => type.toUpperCase()));
     const alarms = [...new Set(types)];
+    const source = findSource(model, this.#options);
     const loss = (ids.includes('stop') && NEEDS.nothingLost(model)) || earlierLoss;
     // This host cannot see whether the restore was given its receipt.
     const lossText =
@@ -205,7 +207,7 @@ class Replacement {
       memberId: entry?.id ?? null,
       revision: facts.status?.revision ?? null,
       steps: ids.map((id) => ({ id, text: STEP_TEXTS[id](model) })),
-      sourceNames: serving.map(nameOfPeer),
+      sourceNames: (source ? [source] : serving).map(nameOfPeer),
       loss,
       keptPaths: this.#member.keptPaths,
       alarms,
@@ -213,7 +215,7 @@ class Replacement {
         ...(loss === null ? [] : [lossText]),
         ...alarms.map((alarm) => step(`alarm ${alarm} is active; afterwards, run`, sh`etcdkit doctor`)),
       ]),
-      notes: this.#comparedIds.length > 0 ? [] : describeUncompared(model),
+      notes: source || this.#comparedIds.length > 0 ? [] : describeUncompared(model),
     };
   }
 

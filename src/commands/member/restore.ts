@@ -64,7 +64,7 @@ type Options = MemberRestoreOptions & {
 export async function memberRestore(options: Options, context: Context): Promise<MemberRestoreResult> {
   options.stopped?.forEach(parseReceipt);
   const member = new LocalMember(options, context);
-  member.hasStoppedPeers = true;
+  member.mayHaveStoppedPeers = true;
   assertControllable(member, 'restore');
   await using sharing = sharingInputs(context);
   return await carryOut(new Restoration(member, options, sharing), options, context);

@@ -119,7 +119,7 @@ function withoutFile({ where: { file, ...place }, ...finding }: Finding, path: s
   return { ...finding, where: rest === undefined || file === path ? place : { ...place, file: rest } };
 }
 
-function findings({ path, findings, layers }: VerifyReport, redaction: Redaction): Markup {
+function findings({ path, findings, layers, next }: VerifyReport, redaction: Redaction): Markup {
   const count = layers.reduce((sum, { fatal, lossy, notes }) => sum + fatal + lossy + notes, 0);
   const items = findings
     .toSorted((a, b) => Number(a.severity === 'note') - Number(b.severity === 'note'))
@@ -133,7 +133,7 @@ function findings({ path, findings, layers }: VerifyReport, redaction: Redaction
   const more = items.splice(FINDINGS_EXPANDED);
   return markup`${list(items)}${more.length > 0 && collapsed(plural(more.length, 'more finding'), list(more))}
     <p class="note">${count > FINDINGS_SHOWN && `${withCommas(count - FINDINGS_SHOWN)} more are not listed. `}
-    For the full messages, run <code>${sh`etcdkit verify ${argument(path)} --verbose`}</code></p>`;
+    For the full messages, run <code>${sh`etcdkit verify ${argument(path)} --verbose${next.inputFlags ?? ''}`}</code></p>`;
 }
 
 function differences(

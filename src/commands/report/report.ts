@@ -6,6 +6,7 @@ import type { VerifyReport } from '../../check/report.ts';
 import { describeVerifyVerdict, listVerifyWarnings } from '../../check/verdict-text.ts';
 import type { Context } from '../../context.ts';
 import { UsageError } from '../../errors.ts';
+import { assertReadableScheme } from '../../input/location.ts';
 import { OutputFile } from '../../output/file.ts';
 import type { RunOptions, Warned } from '../../ui/options.ts';
 import { type FigureOptions, gatherFigures } from './figures.ts';
@@ -54,6 +55,8 @@ export async function report(
   const paths = [inputs].flat();
   if (paths.length > 2) throw new UsageError('usage.arguments', 'report takes one or two inputs');
   if (hideKeys && showKeys) throw new UsageError('usage', '--show-keys cannot be combined with --hide-keys');
+  // The page of an unreadable input would repeat its URL, which can hold a secret.
+  paths.forEach(assertReadableScheme);
   const file = new OutputFile(output, { inputs: paths.concat(walDir ?? []) }, context);
   const figures = render(await gatherFigures(paths[0]!, { ...options, other: paths[1] }, context), context);
   figures.verified.next.inputFlags = context.inputFlags ?? sh``;

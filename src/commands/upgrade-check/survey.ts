@@ -70,17 +70,36 @@ function listMembers(
   server: EndpointOptions,
   memberId: string | undefined,
   { signal }: Context,
-): Promise<{ list: MemberMessage[]; downgradeTo: string | undefined }> {
+): Promise<{ list: MemberMessage[]; clusterId: bigint | undefined; downgradeTo: string | undefined }> {
   return withClient({ ...server, fallbacks: [] }, signal, async (client) => {
-    const { members } = await client.call('MemberList', {}, { timeoutMs: TIMEOUT_MS });
+    const { members, header } = await client.call('MemberList', {}, { timeoutMs: TIMEOUT_MS });
     assertNoProxy(members);
     if (memberId !== undefined && members.every(({ id }) => formatId(id) !== memberId))
       throw new ToolError('upgrade.peers', `the cluster of ${server.endpoint} does not have this member`);
     // A cluster with users can allow the list, and reject the call Status.
     const status = await client.call('Status', {}, { timeoutMs: TIMEOUT_MS }).catch(() => undefined);
     const downgrade = status?.downgradeInfo;
-    return { list: members, downgradeTo: downgrade?.enabled ? downgrade.targetVersion : undefined };
+    return {
+      list: members,
+      clusterId: header?.clusterId,
+      downgradeTo: downgrade?.enabled ? downgrade.targetVersion : undefined,
+    };
   });
+}
+
+/** Returns why the member at an endpoint may be of another cluster. A wiped or restored one can keep its id. */
+async function describeOtherCluster(
+  server: EndpointOptions,
+  clusterId: bigint | undefined,
+  context: Context,
+): Promise<string | undefined> {
+  try {
+    const own = await listMembers(server, undefined, context);
+    return own.clusterId === clusterId ? undefined : 'it is of another cluster, as after a wipe or a restore';
+  } catch (error) {
+    if (!(error instanceof ToolError) || error.code !== 'rpc.status') throw error;
+    return `its cluster is unknown: ${error.message}`;
+  }
 }
 
 /** Takes the members from the first endpoint that lists `memberId`, and asks each of them. Throws the first error. */
@@ -97,7 +116,7 @@ export async function surveyEndpoints(
   );
   const first = answers.find((answer) => answer.status === 'fulfilled');
   if (!first) throw (answers[0] as PromiseRejectedResult).reason;
-  const { list, downgradeTo } = first.value;
+  const { list, clusterId, downgradeTo } = first.value;
   const access: ProbeAccess = {
     pairs: certFile === undefined ? [] : [readPairFile('operator', [certFile, keyFile])],
     timeoutMs: TIMEOUT_MS,
@@ -107,7 +126,11 @@ export async function surveyEndpoints(
   };
   const members = await Promise.all(
     list.map(async (member) => {
-      const { status, metrics, problem } = await askClientUrls(member, undefined, access);
+      const answer = await askClientUrls(member, undefined, access);
+      // A learner rejects the question, and does not count for the quorum.
+      const endpoint = member.isLearner || list.length === 1 ? undefined : answer.status?.clientUrl;
+      const doubt = endpoint && (await describeOtherCluster({ ...server, endpoint }, clusterId, context));
+      const { status, metrics, problem }: typeof answer = doubt ? { problem: doubt } : answer;
       const id = formatId(member.id);
       const { clusterVersion } = status ? await askVersions(status.clientUrl, access) : {};
       const { name, isLearner } = member;

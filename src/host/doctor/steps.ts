@@ -257,7 +257,7 @@ function shrinkSteps(model: ClusterModel): Step[] {
   const ignored = doAllServe || isAtRisk ? '' : ', and ignore the failure at a member that does not serve';
   return [
     ...(isAtRisk ? [step(NO_SPARE_FOR_SHRINK)] : []),
-    step(`${work} one voter at a time${ignored}. ${pause}`, ...commands),
+    step(`${work} and do so one voter at a time${ignored}. ${pause}`, ...commands),
     ...learners,
     step('Clear the alarm', disarm),
   ];

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { inspect } from 'node:util';
 import { sh, shellQuote } from '../../../src/base/text/shell.ts';
 import { hintSteps, step } from '../../../src/base/text/step.ts';
 import { render } from '../../../src/base/text/render.ts';
@@ -43,6 +44,12 @@ test('changes the message, location and hint of an error', () => {
   assert.deepEqual([error.message, error.where?.file, error.hint], ['a.tar', 'a.tar', 'a.tar']);
 });
 
+test('leaves no temporary path in the stack or the cause of an error', () => {
+  const cause = new CorruptError('backup.digest', SCRATCH, { where: { file: SCRATCH } });
+  const error = render(new CorruptError('backup.size', SCRATCH, { cause }), audienceOf('a.tar'));
+  assert.ok(!inspect(error).includes(SCRATCH), inspect(error));
+});
+
 test('finds each of many paths', () => {
   const names = new DisplayNames();
   for (let at = 0; at < 3000; at++) names.add(`/tmp/s/${at} unpacked`, `b${at}.gz`);
@@ -79,8 +86,8 @@ test('names a staged file by its final path only in an error', () => {
 });
 
 test('gives the string and the steps of a hint the flags of the inputs, before any operands', () => {
-  const hint = [step('', sh`etcdkit kv get a -- -key`), step('', sh`etcdkit ctl get a`)];
-  const commands = ['etcdkit kv get a --identity key -- -key', 'etcdkit ctl get a'];
+  const hint = [step('', sh`etcdkit kv get 'a -- b' -- -key`), step('', sh`etcdkit ctl get a`)];
+  const commands = ["etcdkit kv get 'a -- b' --identity key -- -key", 'etcdkit ctl get a'];
   const error = new CorruptError('backup.digest', 'x', { hint });
   for (const message of [findingOf(error), error]) {
     const shown = render(message, { inputFlags: sh` --identity key` });
