@@ -29,6 +29,7 @@ const ALONE_WORDS = Uint32Array.from(ALONE, (text) =>
   Buffer.from(text.padEnd(ESCAPE_SIZE_MAX)).readUInt32LE(),
 );
 const ALONE_SIZES = Uint8Array.from(ALONE, ({ length }) => length);
+const CODE_POINT_MAX = 0x10ffff;
 /** Chunk size in bytes for converting long values to text. */
 const PIECE_SIZE = 64 << 10;
 
@@ -72,23 +73,43 @@ export function quote(bytes: Uint8Array): string {
 export function escapeText(bytes: Uint8Array): string {
   const plain = latin1(bytes);
   if (PLAIN.test(plain)) return plain.replaceAll(/["\\]/g, '\\$&');
-  // A string that grows by one character at a time is several times slower than a buffer.
-  const text = Buffer.allocUnsafe(ESCAPE_SIZE_MAX * (bytes.length + 1));
+  return escapeBytes(bytes).toString('utf8');
+}
+
+/** The buffer of {@link escapeBytes} for up to one piece. */
+const escapedPiece = Buffer.allocUnsafeSlow(ESCAPE_SIZE_MAX * (PIECE_SIZE + 1));
+
+/** Like {@link escapeText}, but returns the text in UTF-8. It is valid until the next call of either. */
+export function escapeBytes(bytes: Uint8Array): Buffer {
+  const text =
+    bytes.length > PIECE_SIZE ? Buffer.allocUnsafe(ESCAPE_SIZE_MAX * (bytes.length + 1)) : escapedPiece;
   const view = new DataView(text.buffer, text.byteOffset, text.length);
   let length = 0;
   for (let at = 0; at < bytes.length;) {
-    let end = at;
-    for (let size = characterSize(bytes, end); size > 0; size = characterSize(bytes, end)) end += size;
-    if (end === at) {
-      const byte = bytes[at++]!;
+    const byte = bytes[at]!;
+    const size = byte < 0x80 ? 0 : characterSize(bytes, at);
+    if (size === 0) {
       view.setUint32(length, ALONE_WORDS[byte]!, true);
       length += ALONE_SIZES[byte]!;
-    } else {
-      length += text.write(utf8(bytes.subarray(at, end)).replaceAll(UNPRINTABLE, escapeCharacter), length);
-      at = end;
+      at++;
+      continue;
     }
+    let code = byte & (0x7f >> size);
+    for (let i = 1; i < size; i++) code = (code << 6) | (bytes[at + i]! & 0x3f);
+    if (isPrintableCode(code)) for (let i = 0; i < size; i++) text[length++] = bytes[at + i]!;
+    else length += text.write(escapeCharacter(String.fromCodePoint(code)), length);
+    at += size;
   }
-  return text.toString('utf8', 0, length);
+  return text.subarray(0, length);
+}
+
+/** For each code point: 1 if it is printable, −1 if not, and 0 before its first test. */
+let printableCodes: Int8Array | undefined;
+
+function isPrintableCode(code: number): boolean {
+  printableCodes ??= new Int8Array(CODE_POINT_MAX + 1);
+  printableCodes[code] ||= String.fromCodePoint(code).search(UNPRINTABLE) < 0 ? 1 : -1;
+  return printableCodes[code] === 1;
 }
 
 /** Returns whether {@link escapeControls} changes the text. */

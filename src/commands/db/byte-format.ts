@@ -1,8 +1,8 @@
 /** Formats keys and values as the bbolt CLI does (bbolt v1.5 cmd/bbolt/command/utils.go). */
 import { createHash } from 'node:crypto';
-import { escapeText, isPrintable, pieces } from '../../base/text/go-text.ts';
+import { escapeBytes, isPrintable, pieces } from '../../base/text/go-text.ts';
 
-/** Chunks of output. Byte chunks are written unchanged. */
+/** Chunks of output. Byte chunks are written unchanged, and each is valid until the next is read. */
 export type Parts = Iterable<string | Uint8Array>;
 
 export type ByteFormat = 'auto' | 'ascii-encoded' | 'hex' | 'bytes' | 'redacted';
@@ -32,9 +32,9 @@ export function formatText(bytes: Uint8Array, format: ByteFormat): string {
 }
 
 /** Quotes bytes like Go's `%q`. */
-export function* quotedParts(bytes: Uint8Array): Generator<string> {
+export function* quotedParts(bytes: Uint8Array): Parts {
   yield '"';
-  for (const piece of pieces(bytes)) yield escapeText(piece);
+  for (const piece of pieces(bytes)) yield escapeBytes(piece);
   yield '"';
 }
 

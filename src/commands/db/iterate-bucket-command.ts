@@ -2,7 +2,7 @@
 import { formatId } from '../../format/ids.ts';
 import { defineListing } from '../../ui/operation.ts';
 import { SHARED_FLAGS } from '../../ui/shared-flags.ts';
-import { formatText, quotedParts } from './byte-format.ts';
+import { formatText, type Parts, quotedParts } from './byte-format.ts';
 import type { IteratedRow } from './iterate-bucket.ts';
 import { openRows } from './rows-print.ts';
 
@@ -54,7 +54,7 @@ export const dbIterateBucketCommand = defineListing({
 /** Lists the rows of a bucket in reverse order. A list of names selects a nested bucket. Throws `bolt.not-found`. */
 export const dbIterateBucket = dbIterateBucketCommand.call;
 
-function* rowText({ text }: IteratedRow): Generator<string> {
+function* rowText({ text }: IteratedRow): Parts {
   for (const part of text) {
     if (typeof part === 'string') yield part;
     else yield* quotedParts(part);

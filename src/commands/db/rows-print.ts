@@ -1,8 +1,7 @@
 /** Prints lists whose `simple` format must match another tool. The other formats are our own. */
-import { isUtf8 } from 'node:buffer';
 import type { CommandCall } from '../../ui/command.ts';
 import type { ItemPrinter } from '../../ui/operation.ts';
-import { writeBuffered, writeOut } from '../../ui/output.ts';
+import { writeBuffered } from '../../ui/output.ts';
 import { openList } from '../../ui/print/list.ts';
 import { chooseFormat } from '../../ui/print/printer.ts';
 import { type ReportEntry, toEntry } from '../../ui/report-entry.ts';
@@ -40,15 +39,6 @@ function withColumns(cells: object): ReportEntry {
 
 /** Writes the chunks. Returns false once stdout is closed. */
 function writeParts(parts: Parts): boolean {
-  let isRead = true;
-  for (const part of parts) {
-    if (typeof part === 'string') isRead = writeBuffered(part);
-    else if (isUtf8(part)) isRead = writeBuffered(Buffer.from(part).toString('utf8'));
-    else {
-      writeOut(part);
-      isRead = writeBuffered('');
-    }
-    if (!isRead) return false;
-  }
-  return isRead;
+  for (const part of parts) if (!writeBuffered(part)) return false;
+  return true;
 }
