@@ -58,12 +58,14 @@ export async function findRelations(
 ): Promise<Relations> {
   const { conflicts, continued, unlinked }: Relations = { conflicts: [], continued: [], unlinked: [] };
   const seen: IntactMember[] = [];
+  // Each rule that reads a WAL needs the raft log of both members.
+  const hasTwoLogs = members.filter(({ last }) => last).length > 1;
   for (const [i, member] of members.entries()) {
     if (member.damageCount > 0) continue;
     const { files, context } = inputs[i]!;
     const pacer = new Pacer({ signal: context.signal });
     // The WAL of a running member can change between two reads.
-    const isReadable = member.last !== undefined && !member.isRunning;
+    const isReadable = hasTwoLogs && member.last !== undefined && !member.isRunning;
     const wal = isReadable ? (await readWal(requireSegments(files.walDir!), 'check', pacer)).wal : undefined;
     const current = { member, wal };
     for (const other of seen) {

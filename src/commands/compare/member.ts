@@ -13,7 +13,7 @@ import { parseSnapName, receivedName } from '../../format/snap/file.ts';
 import { listSegments } from '../../format/wal/reader.ts';
 import type { OpenedInput } from '../../input/input.ts';
 import { listVoterIds } from '../../datadir/membership.ts';
-import { readFinalCluster } from '../../datadir/reader.ts';
+import { readRecentMember, replayFinalCluster } from '../../datadir/reader.ts';
 import { schemaOfBolt } from '../../datadir/schema-reader.ts';
 import { readSnapDirectory } from '../../datadir/snap-reader.ts';
 import { readWal } from '../../datadir/wal-reading.ts';
@@ -100,9 +100,10 @@ export async function examineMember(input: OpenedInput): Promise<ComparedMember>
   const compactRevision = stored?.compactRevision ?? -1;
   const pacer = new Pacer({ signal: input.context.signal });
   const committedIndex = Math.max(facts.logCommit ?? 0, consistentIndex ?? 0);
-  const votersAt = async (index: number): Promise<bigint[]> =>
-    listVoterIds((stored && (await readFinalCluster(stored.schema, files, pacer, index)))?.members ?? []);
-  const voterIds = await votersAt(Infinity);
+  const recent = stored && (await readRecentMember(stored.schema, files, pacer));
+  const votersAt = (index: number): bigint[] =>
+    listVoterIds((recent && replayFinalCluster(recent.state, index))?.members ?? []);
+  const voterIds = votersAt(Infinity);
   const hasTail = (facts.logLastIndex ?? 0) > committedIndex;
   const segments =
     facts.logEnd !== undefined && damageCount === 0 ? listSegments(files.walDir!).segments : [];
@@ -123,7 +124,7 @@ export async function examineMember(input: OpenedInput): Promise<ComparedMember>
     name: members.find(({ id }) => id === memberId)?.name ?? '',
     knownIds: [...members.map(({ id }) => id), ...removedMembers],
     voterIds,
-    committedVoterIds: hasTail ? await votersAt(committedIndex) : voterIds,
+    committedVoterIds: hasTail ? votersAt(committedIndex) : voterIds,
     warnings: listVerifyWarnings(report),
     corruptIds: alarms
       .filter(({ alarm }) => alarm === ALARM_TYPE.corrupt)
