@@ -67,7 +67,8 @@ function chooseForm(call: GetCall): Form {
     );
   if (kind !== undefined) return new KindTables(call);
   if (output === 'wide') throw new UsageError('usage.arguments', `${flagText('output')} wide needs a kind`);
-  return { ...printItems(openList(call, { hasColumns: true }), inventoryCells), isInventory: true };
+  const list = openList(call, { hasColumns: true });
+  return { isInventory: true, add: (item) => list.add(inventoryCells(item)), end: () => list.end() };
 }
 
 /** Prints one object, after the input is known to be unchanged. A value that does not decode shows its readable parts. */
