@@ -1,8 +1,9 @@
 /**
- * Decompresses zstd (RFC 8878) with `node:zlib`. This module reads the frames itself and passes on one block at a time,
- * so that all content before a damaged block or a wrong checksum is kept.
+ * Decompresses zstd (RFC 8878) with `node:zlib`. This module reads the frames itself. A short, intact frame is decoded in
+ * one call. Any other is passed on one block at a time, so that all content before a damaged block or a wrong checksum is kept.
  */
-import { createZstdDecompress } from 'node:zlib';
+import { promisify } from 'node:util';
+import { createZstdDecompress, zstdDecompress } from 'node:zlib';
 import { argument, sh } from '../../base/text/shell.ts';
 import type { UnsupportedError } from '../../errors.ts';
 import type { Archive } from './archive.ts';
@@ -17,11 +18,15 @@ const SKIPPABLE = 0x184d2a5;
 const WORD_SIZE = 4;
 const BLOCK_HEADER_SIZE = 3;
 const BLOCK_SIZE_MAX = 128 << 10;
-/** Size of an output buffer. One that a block fills exactly would cost a second call on the thread pool. */
-const OUTPUT_SIZE = 8 * BLOCK_SIZE_MAX;
+/** Size of an output buffer. It holds one of our own frames. If that filled it exactly, a second call would follow. */
+const OUTPUT_SIZE = 9 * BLOCK_SIZE_MAX;
+/** Most parts of a frame that is decoded in one call. Its content is then at most 4 MiB. */
+const WHOLE_PARTS_MAX = 33;
 const RLE_BLOCK = 1;
 /** The limit of the zstd program without `--long`. */
 const WINDOW_SIZE_MAX = 128 << 20;
+
+const decompressFrame = promisify(zstdDecompress);
 
 /** Yields the content of all frames and reports trailing data. Throws `bundle.zstd` or `bundle.truncated`. */
 export async function* decompressZstd(input: ChunkReader, archive: Archive): AsyncGenerator<Uint8Array> {
@@ -44,35 +49,74 @@ async function skipFrame(input: ChunkReader, archive: Archive): Promise<void> {
   while (left > 0) left -= (await takeExactly(input, archive, Math.min(left, BLOCK_SIZE_MAX))).length;
 }
 
+/** The header, a block or the checksum of a frame. */
+interface Part {
+  bytes: Buffer;
+  /** Offset of its end in the input. */
+  end: number;
+}
+
 async function* frameContent(
   input: ChunkReader,
   archive: Archive,
   magic: Buffer,
 ): AsyncGenerator<Uint8Array> {
-  const damage = (what: string, cause?: unknown): Error =>
-    archive.corrupt('bundle.zstd', what, { where: { offset: input.position }, cause });
-  const toError = (failure: NodeJS.ErrnoException): Error => {
-    if (failure.code === 'ZSTD_error_memory_allocation') return failure;
-    const isChecksum = failure.code === 'ZSTD_error_checksum_wrong';
-    return damage(
-      isChecksum ? 'the content does not match its XXH64 checksum' : 'the compressed data is damaged',
-      failure,
-    );
-  };
+  const parts = frameParts(input, archive, magic);
+  const held: Part[] = [];
+  try {
+    for (let next = await parts.next(); !next.done; next = await parts.next())
+      if (held.push(next.value) > WHOLE_PARTS_MAX) break;
+  } catch (error) {
+    yield* decodeEach(archive, held);
+    throw error;
+  }
+  const whole = held.length > WHOLE_PARTS_MAX ? undefined : await decodeWhole(held);
+  if (!whole) yield* decodeEach(archive, held, parts);
+  else if (whole.length > 0) yield whole;
+}
 
-  const { header, hasChecksum } = await readFrameHeader(input, archive);
+/** Returns undefined on any failure, which {@link decodeEach} then locates. */
+function decodeWhole(parts: readonly Part[]): Promise<Buffer | undefined> {
+  const frame = Buffer.concat(parts.map(({ bytes }) => bytes));
+  return decompressFrame(frame, { chunkSize: OUTPUT_SIZE }).catch(() => undefined);
+}
+
+async function* decodeEach(
+  archive: Archive,
+  ...lists: Array<Iterable<Part> | AsyncIterable<Part>>
+): AsyncGenerator<Uint8Array> {
   using decoder = new Decoder(createZstdDecompress({ chunkSize: OUTPUT_SIZE }));
-  yield* decoder.decode(Buffer.concat([magic, header]), toError);
+  for (const list of lists)
+    for await (const { bytes, end } of list)
+      yield* decoder.decode(bytes, (failure) => toError(failure, archive, end));
+}
+
+function toError(failure: NodeJS.ErrnoException, archive: Archive, offset: number): Error {
+  if (failure.code === 'ZSTD_error_memory_allocation') return failure;
+  const message =
+    failure.code === 'ZSTD_error_checksum_wrong'
+      ? 'the content does not match its XXH64 checksum'
+      : 'the compressed data is damaged';
+  return archive.corrupt('bundle.zstd', message, { where: { offset }, cause: failure });
+}
+
+async function* frameParts(input: ChunkReader, archive: Archive, magic: Buffer): AsyncGenerator<Part> {
+  const part = (...pieces: Buffer[]): Part => ({ bytes: Buffer.concat(pieces), end: input.position });
+  const { header, hasChecksum } = await readFrameHeader(input, archive);
+  yield part(magic, header);
   for (let isLast = false; !isLast;) {
     const blockHeader = await takeExactly(input, archive, BLOCK_HEADER_SIZE);
     const word = blockHeader.readUIntLE(0, BLOCK_HEADER_SIZE);
     const size = word >>> 3;
-    if (size > BLOCK_SIZE_MAX) throw damage(`a block has ${size} bytes, but zstd allows ${BLOCK_SIZE_MAX}`);
+    if (size > BLOCK_SIZE_MAX) {
+      const message = `a block has ${size} bytes, but zstd allows ${BLOCK_SIZE_MAX}`;
+      throw archive.corrupt('bundle.zstd', message, { where: { offset: input.position } });
+    }
     const content = await takeExactly(input, archive, ((word >>> 1) & 3) === RLE_BLOCK ? 1 : size);
     isLast = (word & 1) === 1;
-    yield* decoder.decode(Buffer.concat([blockHeader, content]), toError);
+    yield part(blockHeader, content);
   }
-  if (hasChecksum) yield* decoder.decode(await takeExactly(input, archive, WORD_SIZE), toError);
+  if (hasChecksum) yield part(await takeExactly(input, archive, WORD_SIZE));
 }
 
 /** Reads the header after the magic number. Throws `bundle.compression` for a dictionary or a large window. */

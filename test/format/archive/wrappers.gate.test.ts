@@ -118,6 +118,20 @@ test('yields all content of zstd before a wrong checksum', async () => {
   assert.deepEqual(parts['stdin'], BACKUP);
 });
 
+for (const blockCount of [3, 40])
+  test(`yields the ${blockCount} blocks of a zstd frame before a damaged one, and before a cut`, async () => {
+    const [header, repeatedByte, reservedType] = ['28b52ffd0038', '02200061', '070000'];
+    const intact = header + repeatedByte.repeat(blockCount);
+    const endings = { 'bundle.zstd': reservedType, 'bundle.truncated': '' };
+    for (const [code, ending] of Object.entries(endings)) {
+      const file = Buffer.from(intact + ending, 'hex');
+      const { parts, error } = await read(file);
+      assert.equal(error?.code, code);
+      assert.equal(error.where?.offset, file.length);
+      assert.deepEqual(parts['stdin'], Buffer.alloc(blockCount << 10, 'a'));
+    }
+  });
+
 test('names the program for a format that it cannot read', async () => {
   const starts = { '7z': '377abcaf271c', rar: '526172211a07', lzip: '4c5a495001', compress: '1f9d90' };
   for (const [program, start] of Object.entries(starts)) {
