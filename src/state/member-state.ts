@@ -20,7 +20,7 @@ import { findingOfLoss, Judgement } from './judgement.ts';
 import { NO_KEYS } from '../check/agreement/subject.ts';
 import { narrowView, type ShownPart } from '../recovery/evidence/shown-records.ts';
 import type { BackendView } from '../store/backend/backend.ts';
-import type { RecoveryBaseKind } from '../recovery/evidence/claim.ts';
+import { BASE_NAMES } from '../recovery/evidence/claim.ts';
 import { InputFacts } from '../recovery/evidence/facts.ts';
 import { RecoveryInputs } from '../recovery/planner/inputs/inputs.ts';
 import { planRecovery, type RecoveryOptions, type RecoveryPlan } from '../recovery/planner/plan.ts';
@@ -58,16 +58,6 @@ export interface MemberPlan extends Omit<MemberRows, 'judgement'>, Disposable {
 }
 
 export type JudgedMember = MemberPlan & MemberRows;
-
-/** Names of the bases in messages. */
-export const BASE_NAMES: Record<RecoveryBaseKind, string> = {
-  database: 'the database',
-  'older meta page': 'the previous state of the database (older meta page)',
-  'received database': 'the database received from the leader',
-  'empty database': 'an empty database',
-  backup: 'a backup',
-  'salvaged records': 'the salvaged records',
-};
 
 /** Plans and audits the state of a member; the caller disposes of it. Throws like {@link planMember}. */
 export async function judgeMember(

@@ -16,7 +16,7 @@ import { type Terminal, detectTerminal } from '../../ui/terminal.ts';
 import { chooseGrouping, type GroupingOptions, groupsObjects } from '../../inspect/keys/grouping.ts';
 import { COLOURS, leaseText, SIGNS, valueChangeCell, valueChangeText } from '../../ui/print/value-changes.ts';
 import { toLeaseId } from '../../inspect/keys/stored-key.ts';
-import { describeAuthChange, type DiffAuthChange } from '../../inspect/diff/auth.ts';
+import type { DiffAuthChange } from '../../inspect/diff/auth.ts';
 import { type ChangeCounts, CHANGES, GroupCounts, countChanges } from '../../inspect/diff/group-counts.ts';
 import { type DiffGroup, type DiffResult, toDiffItem } from './result.ts';
 
@@ -222,4 +222,16 @@ function authText(changes: readonly DiffAuthChange[], paint: Terminal['paint']):
 
 function countsJson({ added, removed, changed }: ChangeCounts): Omit<DiffGroup, 'name'> {
   return { addedCount: added, removedCount: removed, changedCount: changed };
+}
+
+/** Returns a change as one line, without its sign: `user guest: granted root`. */
+function describeAuthChange(authChange: DiffAuthChange): string {
+  const { subject, name, change, granted, revoked, hasNewPassword } = authChange;
+  if (subject === 'authentication') return `authentication: ${change}`;
+  const details = [
+    ...(hasNewPassword ? ['new password'] : []),
+    ...(granted.length > 0 ? [`granted ${granted.join(', ')}`] : []),
+    ...(revoked.length > 0 ? [`revoked ${revoked.join(', ')}`] : []),
+  ];
+  return `${subject} ${name}${details.length > 0 ? ': ' : ''}${details.join('; ')}`;
 }

@@ -4,7 +4,7 @@
  */
 import { latin1, partitionPoint } from '../../base/bytes/order.ts';
 import { formatTime } from '../../base/text/time.ts';
-import type { RegistryKey } from '../../format/kube/registry.ts';
+import { isContainer, type RegistryKey } from '../../format/kube/registry.ts';
 import { qualifiedName } from '../../format/kube/resources.ts';
 import { decodeKubeValue, type KubeValue } from '../../format/kube/value.ts';
 import { deleteRequestTime } from '../../recovery/evidence/deletion.ts';
@@ -13,7 +13,7 @@ import { eachRecord } from '../../store/mvcc/records.ts';
 import { reasonToLeaveOut } from './apply-ready.ts';
 import type { DeletedObject } from './incidents.ts';
 import type { KubeOptions } from './input.ts';
-import { type Comparison, isContainer } from './missing-keys.ts';
+import type { Comparison } from './missing-keys.ts';
 import type { KubeObjects, StoredObject } from '../../inspect/kube/objects.ts';
 import type { Selection } from './selection.ts';
 

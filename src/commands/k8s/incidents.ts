@@ -1,6 +1,6 @@
 /** Groups deletions into incidents, and builds the command that undoes each. */
 import { argument, sh, type ShellText } from '../../base/text/shell.ts';
-import { isContainer } from './missing-keys.ts';
+import { isContainer } from '../../format/kube/registry.ts';
 import { namespaceFlag, type Selection } from './selection.ts';
 
 /** Deletions in one namespace that are further apart are separate incidents. */

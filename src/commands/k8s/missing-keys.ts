@@ -2,7 +2,7 @@
 import { fromLatin1 } from '../../base/bytes/order.ts';
 import { isDirectory } from '../../base/fs/directory.ts';
 import type { Context } from '../../context.ts';
-import { parseRegistryKey } from '../../format/kube/registry.ts';
+import { isContainer, parseRegistryKey } from '../../format/kube/registry.ts';
 import { qualifiedName } from '../../format/kube/resources.ts';
 import type { JsonObject } from '../../format/proto/json-ids.ts';
 import { listSegments } from '../../format/wal/reader.ts';
@@ -38,10 +38,6 @@ export interface Comparison {
   /** The volumes of the newer input, by name. */
   volumes: Map<string, JsonObject | undefined>;
 }
-
-/** Returns whether the deletion of an object also deletes others: those in a namespace, or those of a definition. */
-export const isContainer = ({ kind }: { kind?: string }): boolean =>
-  kind === 'Namespace' || kind === 'CustomResourceDefinition';
 
 type ComparedReader<T> = (older: KubeObjects, newer: Comparison) => Promise<T>;
 

@@ -3,7 +3,7 @@ import { escapeControls } from '../../base/text/go-text.ts';
 import { humanizeBytes, plural } from '../../base/text/humanize.ts';
 import { describeAssumption } from '../../recovery/recover-summary.ts';
 import { labeledLine as line, tookLine, wrapped } from '../../ui/print/text.ts';
-import { BASE_NAMES } from '../../state/member-state.ts';
+import { BASE_NAMES } from '../../recovery/evidence/claim.ts';
 import type { SaveReplay, SaveResult } from './types.ts';
 
 /** Maximum number of rejected requests printed. The rest are only counted. */

@@ -89,3 +89,7 @@ function groupedPlace(group: string, resource: string, name: string): RegistryKe
   const known = byGroupedName.get(`${group}/${resource}`);
   return known ? { group, resource, kind: known.kind, name } : { group, resource, name };
 }
+
+/** Returns whether the deletion of an object also deletes others: those in a namespace, or those of a definition. */
+export const isContainer = ({ kind }: { kind?: string }): boolean =>
+  kind === 'Namespace' || kind === 'CustomResourceDefinition';

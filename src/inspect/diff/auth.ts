@@ -49,18 +49,6 @@ export function compareAuth(before: State, after: State): DiffAuthChange[] {
   ];
 }
 
-/** Returns a change as one line, without its sign: `user guest: granted root`. */
-export function describeAuthChange(authChange: DiffAuthChange): string {
-  const { subject, name, change, granted, revoked, hasNewPassword } = authChange;
-  if (subject === 'authentication') return `authentication: ${change}`;
-  const details = [
-    ...(hasNewPassword ? ['new password'] : []),
-    ...(granted.length > 0 ? [`granted ${granted.join(', ')}`] : []),
-    ...(revoked.length > 0 ? [`revoked ${revoked.join(', ')}`] : []),
-  ];
-  return `${subject} ${name}${details.length > 0 ? ': ' : ''}${details.join('; ')}`;
-}
-
 function readAuth({ rows, databaseName, report }: State): SchemaState {
   return decodeSchema(schemaRows(rows, ['auth', 'authUsers', 'authRoles']), { file: databaseName, report });
 }

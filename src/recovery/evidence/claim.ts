@@ -12,6 +12,16 @@ export type RecoveryBaseKind =
   | 'backup'
   | 'salvaged records';
 
+/** Names of the bases in messages. */
+export const BASE_NAMES: Record<RecoveryBaseKind, string> = {
+  database: 'the database',
+  'older meta page': 'the previous state of the database (older meta page)',
+  'received database': 'the database received from the leader',
+  'empty database': 'an empty database',
+  backup: 'a backup',
+  'salvaged records': 'the salvaged records',
+};
+
 /** A proposed result. The audit takes nothing on trust: `source` only tells it where to look. */
 export interface RecoveryClaim {
   rows: BackendView;
