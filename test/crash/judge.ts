@@ -6,9 +6,11 @@ import assert from 'node:assert/strict';
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, statSync } from 'node:fs';
 import { basename, join, relative } from 'node:path';
 import type { Disk } from '../../src/base/fs/disk.ts';
+import { MemorySource } from '../../src/base/fs/source.ts';
 import { RefusedError } from '../../src/errors.ts';
 import { plainContext } from '../../src/context.ts';
 import { verifySnapshot } from '../../src/check/verify-input.ts';
+import { readMetas } from '../../src/format/bolt/meta.ts';
 import { type DiskCall, faultyDisk, hastyDisk } from '../support/faulty-disk.ts';
 import { type Case, usedSizeOf } from './case.ts';
 import {
@@ -129,7 +131,7 @@ export class CrashCase {
   /** Like `judge`, for a tree that need not be on disk yet. */
   async judgeTree(full: Tree, root?: string): Promise<Judgement> {
     const { state, leftovers } = withoutLeftovers(full, this.after);
-    const stage = this.#stageOf(withoutUncommitted(state, this.case, this.before));
+    const stage = this.#stageOf(this.#withMovedMeta(withoutUncommitted(state, this.case, this.before)));
     const { edited } = this.case;
     const editedFile = edited === undefined ? [] : [describeEntry(state.get(edited))];
     const key = [stage, ...editedFile, ...leftovers.map(kindOf)].join('\n');
@@ -142,6 +144,18 @@ export class CrashCase {
     }
     assert.equal(verdict, '', `stage ${stage}, ${leftovers.join(', ')}`);
     return { stage, leftovers };
+  }
+
+  /** Returns the state with the new database, if that lacks only its last write, which moves the older meta page. */
+  #withMovedMeta(state: Tree): Tree {
+    const { edited } = this.case;
+    if (edited === undefined) return state;
+    const [old, now, final] = [this.before, state, this.after].map((tree) => tree.get(edited)!.content!);
+    const { page, pageSize } = readMetas(new MemorySource(old!.bytes)).live;
+    const committed = Uint8Array.from(final!.bytes);
+    committed.set(old!.bytes.subarray(page * pageSize, (page + 1) * pageSize), page * pageSize);
+    const isCommitted = now!.sizeBytes === final!.sizeBytes && Buffer.compare(now!.bytes, committed) === 0;
+    return isCommitted ? new Map(state).set(edited, { ...state.get(edited)!, content: final! }) : state;
   }
 
   #stageOf(state: Tree): number {

@@ -16,6 +16,7 @@ import { CrashCase } from './judge.ts';
 import { describeCall, EXTREMES, type SurvivalRule, randomSurvival, stateAfterCut } from './power-cut.ts';
 import { Tally } from './tally.ts';
 import type { Tree } from './tree.ts';
+import { describeEntry } from './tree.ts';
 
 const RANDOM_CUTS = 4;
 const tally = new Tally('power cuts, by the last operation and what was left', ['old', 'between', 'new']);
@@ -41,17 +42,17 @@ function* lucks(caseNumber: number, callNumber: number): Generator<[string, Surv
 }
 
 /**
- * Returns the image with the older meta page of an edited database put back, if the cut has zeroed it. That can happen in any
+ * Returns the image with a meta page of an edited database put back, if the cut has zeroed it. That can happen in any
  * commit of bbolt. `oracle/migrate.gate.test.ts` starts etcd on such a file.
  */
-function withOlderMeta(image: Tree, { case: { edited }, before }: CrashCase): Tree {
+function withoutZeroedMeta(image: Tree, { case: { edited }, before }: CrashCase): Tree {
   if (edited === undefined) return image;
   const [old, entry] = [before.get(edited)!.content!.bytes, image.get(edited)!];
-  const { page, pageSize } = readMetas(new MemorySource(old)).live;
-  const [start, end] = [(1 - page) * pageSize, (2 - page) * pageSize];
+  const { pageSize } = readMetas(new MemorySource(old)).live;
   const bytes = Uint8Array.from(entry.content!.bytes);
-  if (bytes.subarray(start, end).some((byte) => byte !== 0)) return image;
-  bytes.set(old.subarray(start, end), start);
+  const start = [0, pageSize].find((at) => bytes.subarray(at, at + pageSize).every((byte) => byte === 0));
+  if (start === undefined) return image;
+  bytes.set(old.subarray(start, start + pageSize), start);
   return new Map(image).set(edited, { ...entry, content: { ...entry.content!, bytes } });
 }
 
@@ -67,9 +68,11 @@ async function problemsOf(
     const last = calls[count - 1];
     for (const [luckName, luck] of lucks(caseNumber, count)) {
       try {
-        const { stage } = await crashCase.judgeTree(
-          withOlderMeta(stateAfterCut(crashCase.before, calls.slice(0, count), root, luck), crashCase),
-        );
+        const image = stateAfterCut(crashCase.before, calls.slice(0, count), root, luck);
+        const { stage } = await crashCase.judgeTree(withoutZeroedMeta(image, crashCase));
+        const { edited } = crashCase.case;
+        if (count === calls.length && edited !== undefined)
+          assert.equal(describeEntry(image.get(edited)), describeEntry(crashCase.after.get(edited)));
         const state = stage === 0 ? 'old' : stage === crashCase.units.length ? 'new' : 'between';
         if (count === calls.length) assert.equal(state, 'new', 'success was reported, but it is not durable');
         if (isCounted) tally.add(last?.operation ?? 'none', state);
@@ -101,7 +104,7 @@ test('detects a missing sync of a transaction', async (t) => {
   );
   const { root, calls } = await record(crashCase);
   const syncs = calls.filter(({ operation }) => operation === 'sync');
-  assert.equal(syncs.length, 2);
+  assert.equal(syncs.length, 3);
   for (const missing of syncs) {
     const others = calls.filter((call) => call !== missing);
     assert.notDeepEqual(await problemsOf(crashCase, { root, calls: others }, 0, false), []);

@@ -74,7 +74,7 @@ for (const [from, to] of UP) {
   });
 }
 
-test('without a fix, appends a few pages to the database and writes one meta page', async (t) => {
+test('without a fix, appends a few pages to the database and keeps the state of the older meta page', async (t) => {
   const dataDir = copyFixture(scratch(t), '3.6');
   const path = databaseOf(dataDir);
   const [before, { ino }] = [readFileSync(path), statSync(path)];
@@ -83,7 +83,9 @@ test('without a fix, appends a few pages to the database and writes one meta pag
   const after = readFileSync(path);
   assert.equal(statSync(path).ino, ino);
   assert.ok(readMetas(new MemorySource(after)).live.highWaterMark <= highWaterMark + 3);
-  for (const bytes of [before, after]) bytes.fill(0, (1 - page) * pageSize, (2 - page) * pageSize);
+  const rootOf = (bytes: Buffer, slot: number) => readMetas(new MemorySource(bytes)).slots[slot]!.meta!.root;
+  assert.equal(rootOf(after, page), rootOf(before, 1 - page));
+  for (const bytes of [before, after]) bytes.fill(0, 0, 2 * pageSize);
   assert.ok(after.subarray(0, highWaterMark * pageSize).equals(before.subarray(0, highWaterMark * pageSize)));
 });
 
