@@ -8,12 +8,13 @@ import { formatId } from '../format/ids.ts';
 import { ALARM_TYPE, type AlarmMember, alarmName } from '../format/proto/rpcpb.ts';
 import type { ByteLine } from '../input/byte-line.ts';
 import { findUnsupportedVersion } from '../datadir/data-version.ts';
-import { memberAround } from '../datadir/locate.ts';
+import { memberAround, MistakenDirectoryError } from '../datadir/locate.ts';
 import { type InputKind, isDirectoryKind } from '../datadir/paths.ts';
 import { type SchemaState, schemaVersionOf } from '../store/schema/state.ts';
 import { changedWhileRead } from '../store/database.ts';
-import { hintSteps } from '../base/text/step.ts';
+import { hintSteps, step } from '../base/text/step.ts';
 import type { AdvisedAction } from './advice.ts';
+import { verifyCommand } from './advice.ts';
 import { type Facts, Findings, leavesUnchecked, type VerifyReport } from './report.ts';
 
 /** Number of attempts to read an input that keeps changing. */
@@ -132,6 +133,8 @@ export function unreadable(
 
 /** Returns the next step for an input that could not be checked. */
 export function stepAfter(error: ToolError): AdvisedAction {
+  if (error instanceof MistakenDirectoryError)
+    return { kind: 'hint', hint: [step(error.advice, verifyCommand(error.instead, undefined))] };
   if (error.hint !== undefined) return { kind: 'hint', hint: hintSteps(error) };
   return { kind: error.code === 'io.not-found' ? 'check-path' : 'other-input' };
 }

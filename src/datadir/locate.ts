@@ -50,26 +50,38 @@ export function locateDatabase(path: string): string {
   );
 }
 
+/** Its hint names only the right path, because any command can meet it. */
+export class MistakenDirectoryError extends ToolError {
+  readonly advice: string;
+  /** The path to pass. */
+  readonly instead: string;
+
+  constructor(message: string, { path, advice, instead }: Record<'path' | 'advice' | 'instead', string>) {
+    super('kind.unknown', message, {
+      where: { file: path },
+      hint: `${advice}: ${argument(instead)}`,
+      affects: 'path',
+    });
+    this.name = 'ToolError';
+    this.advice = advice;
+    this.instead = instead;
+  }
+}
+
 /**
  * Returns an error if `path` is a kind of directory that is commonly mistaken for a data directory. Otherwise returns
  * undefined.
  */
 export function mistakenDirectory(path: string): ToolError | undefined {
   const mistaken = (what: string, advice: string, instead: string): ToolError =>
-    new ToolError('kind.unknown', `${path} is ${what}, not a data directory`, {
-      where: { file: path },
-      hint: `${advice} ${argument(instead)}`,
-      affects: 'path',
-    });
+    new MistakenDirectoryError(`${path} is ${what}, not a data directory`, { path, advice, instead });
   if (isMemberPart(path)) {
     const what = `the ${basename(resolve(path))} directory of a member`;
-    return mistaken(what, 'use the member directory,', join(path, '..'));
+    return mistaken(what, 'use the member directory', join(path, '..'));
   }
   const files = listNames(path).map((file) => join(path, file));
   const backup = files.findLast(isBackup);
-  return backup === undefined
-    ? undefined
-    : mistaken('a directory of backups', 'name one file, such as', backup);
+  return backup === undefined ? undefined : mistaken('a directory of backups', 'name one file', backup);
 }
 
 /** Returns whether `path` is the `wal` or `snap` directory of a member. */

@@ -3,7 +3,7 @@ import { realpathSync } from 'node:fs';
 import { basename, dirname, resolve } from 'node:path';
 import { disposableList } from '../base/closing.ts';
 import { render } from '../base/text/render.ts';
-import { nearestExisting } from '../base/fs/directory.ts';
+import { isThere, nearestExisting } from '../base/fs/directory.ts';
 import { rollBack, type StagedFile, stageFile } from '../base/fs/staging.ts';
 import { Pacer } from '../base/work/pacer.ts';
 import {
@@ -249,17 +249,22 @@ async function writeRecovery(
     recovery.assertUnchanged();
     list?.commitNew();
   };
+  let backup: StagedFile | undefined;
   try {
     if (output === undefined) commitList();
     else
       await new OutputFile(output, {}, context).write(async (staged) => {
+        backup = staged;
         const { sizeBytes, sha256 } = await recovery.write(staged, 'recover');
         report.backup = { path: output, sizeBytes, sha256 };
         // The backup is committed last, so it never exists without its list of losses.
         commitList();
       });
   } catch (error) {
-    if (list) rollBack([list]);
+    if (backup) rollBack([backup]);
+    const isForeign =
+      error instanceof ToolError && ['io.exists', 'restore.target-exists'].includes(error.code);
+    if (list && (output === undefined || isForeign || !isThere(output))) rollBack([list]);
     throw error;
   }
   return { ...report, tookMs: performance.now() - began };

@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { after, afterEach, before, describe, test } from 'node:test';
 import { gzipSync } from 'node:zlib';
 import { realDisk } from '../../src/base/fs/disk.ts';
+import { render } from '../../src/base/text/render.ts';
 import { type Finding, ToolError, UnsupportedError } from '../../src/errors.ts';
 import type { ArchiveLimits } from '../../src/format/archive/archive.ts';
 import { plainContext } from '../../src/context.ts';
@@ -244,7 +245,7 @@ describe('an input', () => {
 
   test('points to the WAL beside a database that is selected in an archive', async () => {
     const member = `${fixture('tail/tail-before-3.6.tar.gz')}/tail-3.6/member`;
-    const { next } = await verifySnapshot(`${member}/snap/db`, {}, context);
+    const { next } = render(await verifySnapshot(`${member}/snap/db`, {}, context), context);
     assert.deepEqual(next.step, { kind: 'check-member', path: member });
   });
 

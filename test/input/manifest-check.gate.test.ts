@@ -6,6 +6,7 @@ import { test } from 'node:test';
 import { gzipSync } from 'node:zlib';
 import { realDisk } from '../../src/base/fs/disk.ts';
 import { ioError } from '../../src/base/fs/io-error.ts';
+import { render } from '../../src/base/text/render.ts';
 import { worstOutcome } from '../../src/check/outcome.ts';
 import type { Layer } from '../../src/check/report.ts';
 import { verify } from '../../src/check/verify.ts';
@@ -56,9 +57,9 @@ test('reports the same for a compressed backup as for the backup', async (t) => 
   for (const layers of [undefined, SOME_LAYERS]) {
     const told: unknown[] = [];
     const onFinding = (_path: string, finding: unknown): number => told.push(finding);
-    const report = await verifySnapshot(packed, { layers, onFinding }, context);
+    const report = render(await verifySnapshot(packed, { layers, onFinding }, context), context);
     assert.equal(report.verdict, 'DAMAGED');
-    assert.deepEqual(told, report.findings);
+    assert.deepEqual(render(told, context), report.findings);
     assert.ok(report.findings.some(({ where }) => where.file === packed && where.page === 5));
     const roots = [packed, plain];
     assert.deepEqual(saying(report, roots), saying(await verify(plain, { layers }), roots));

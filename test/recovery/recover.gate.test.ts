@@ -15,6 +15,7 @@ import { test, type TestContext } from 'node:test';
 import { gzipSync } from 'node:zlib';
 import { MemorySource } from '../../src/base/fs/source.ts';
 import { latin1 } from '../../src/base/bytes/order.ts';
+import { render } from '../../src/base/text/render.ts';
 import { Pacer } from '../../src/base/work/pacer.ts';
 import { RefusedError } from '../../src/errors.ts';
 import { BoltFile } from '../../src/format/bolt/file.ts';
@@ -226,9 +227,10 @@ test('writes no output if the disk stores a different value than it received', a
     disk.write(fd, Buffer.from(changed, 'latin1'), position);
   };
   const options = { output: join(folder, 'rescued.db'), lost: join(folder, 'lost.jsonl') };
-  await assert.rejects(recoverGraded([dataDir], options, plainContext({ disk: { ...disk, write } })), {
-    message: /rescued\.db reads back as/,
-  });
+  await assert.rejects(
+    recoverGraded([dataDir], options, plainContext({ disk: { ...disk, write } })),
+    (error: Error) => render(error).message.includes('/rescued.db reads back as'),
+  );
   assert.deepEqual(readdirSync(folder), []);
 });
 

@@ -37,7 +37,10 @@ async function startCluster(t: TestContext, cluster: Cluster) {
     };
     const { endpoint } = await fakeMember(t, {
       MemberList: () =>
-        API.MemberList.response.encode({ members: isProxy ? [{ clientUrls: endpoints }] : members }),
+        API.MemberList.response.encode({
+          header: {},
+          members: isProxy ? [{ clientUrls: endpoints }] : members,
+        }),
       Status: () => API.Status.response.encode(status),
       Alarm: () => API.Alarm.response.encode({ alarms: [{ memberId: 3n, alarm }] }),
       Range() {

@@ -278,7 +278,7 @@ test('repeats the command with the newest backup of a folder', async (t) => {
   const backups = scratch(t);
   cpSync(AFTER, join(backups, 'a.db'));
   const { stderr } = await runCommand(['report', backups, '-o', '-']);
-  assert.ok(stderr.includes(`etcdkit report ${join(backups, 'a.db')} --output=-`), stderr);
+  assert.ok(stderr.includes(`etcdkit report ${join(backups, 'a.db')} --output -`), stderr);
 });
 
 test('names the newer versions that cannot start', async () => {
