@@ -63,7 +63,7 @@ for (const version of VERSIONS) {
     const upstream = await theirs(version, given('theirs'), dir);
     assert.equal(upstream.code, 0, upstream.stderr);
     const compat = version === '3.4' ? undefined : version;
-    const result = await ours(given('ours'), dir, compat);
+    const result = await ours([...given('ours'), ...(compat ? [] : ['--bump-revision=0'])], dir, compat);
     assert.equal(result.code, 0, result.stderr);
     if (compat) assert.equal(result.stdout, upstream.stdout);
 

@@ -87,8 +87,8 @@ class Writer {
 interface Procedure {
   /** Causes the disaster, and returns the token of a client that can still write. */
   cause(host: Host): Promise<string>;
-  /** Blocks for every host, for one host, and for every host again. */
-  blocks: [stop: string, edit: string, start: string];
+  /** Blocks for every host, and then for one. */
+  blocks: [stop: string, edit: string];
   args: string[];
   /** Login after the runbook, and the password that the operator types. */
   user?: string;
@@ -98,7 +98,7 @@ interface Procedure {
 const PROCEDURES: Record<string, Procedure> = {
   nospace: {
     args: ['--quota-backend-bytes=4000000'],
-    blocks: ['3a', '4a 5a 6a', '6b'],
+    blocks: ['3a', '4a 5a'],
     async cause(host) {
       const event = { key: base64('/registry/events/e'), value: base64('x'.repeat(200_000)) };
       while (!(await ask(host.etcd, ['alarm', 'list'])).stdout.includes('NOSPACE'))
@@ -108,7 +108,7 @@ const PROCEDURES: Record<string, Procedure> = {
   },
   'lost-root-password': {
     args: ['--bcrypt-cost=4'],
-    blocks: ['1a', '2a 3a 4a', '4b'],
+    blocks: ['1a', '2a 3a'],
     user: 'root:new-secret',
     input: 'new-secret\n',
     async cause(host) {
@@ -211,7 +211,11 @@ for (const version of BUILT_VERSIONS) {
               compared,
               /^ {2}1 .*\n +its WAL contains every acknowledged write: 3 of 3 voters were compared$/m,
             );
-            await book.run(blocks[2], hosts, { input });
+            const restoring = new Runbook('all-members-gone');
+            for (const { variables } of hosts)
+              Object.assign(variables, { BACKUP: 'edited.db', ...(user && { ETCDCTL_USER: user }) });
+            await restoring.run('3a', hosts.slice(0, 1));
+            await restoring.run('4a', hosts);
             await replaceMember(hosts, user);
             await assertAgree(
               hosts.map(({ etcd }) => ({ ...etcd, ...(user && { user }) })),
