@@ -43,7 +43,7 @@ const LIMITS: Array<[command: string, exitCode: number, databasePasses: number, 
   ['member ls healthy', 0, 0.5, 1.5],
   ['save before -o OUT', 3, 3.5, 1.5],
   ['restore healthy --all-members OUT', 0, 4, 4.5],
-  ['migrate --data-dir otherPeer --target-version 3.7', 0, 2, 2.5],
+  ['migrate --data-dir otherPeer --target-version 3.7', 0, 1.5, 2.5],
 ];
 
 function withZeroedLeaf(database: Buffer, revision: number): Buffer {
