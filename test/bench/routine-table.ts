@@ -55,7 +55,7 @@ function saveThenGzip(endpoint: string, output: string): BenchCommand {
   return { label: 'etcdctl, then gzip', file: 'sh', args: ['-c', script, 'sh', output, ...save] };
 }
 
-function rowsOf({ backup, scratch }: RoutinePlaces, output: string): Row[] {
+function rowsOf({ backup, scratch, root }: RoutinePlaces, output: string): Row[] {
   const onBackup = (name: string, args: string[]): Row => ({
     name,
     target: 0.5,
@@ -74,14 +74,19 @@ function rowsOf({ backup, scratch }: RoutinePlaces, output: string): Row[] {
     copyWithZeroedLeaves(await backupOf(MANY_MEGABYTES, 'many'), reads, 1);
     return { reads, args: ['recover', reads, '-o', output], exitCode: DAMAGED };
   };
-  const fromServer = async (): Promise<Job> => {
-    const reads = join(scratch, 'served');
+  const fromServer = async (name = 'served'): Promise<Job> => {
+    const reads = join(scratch, name);
     const server = await startEtcd('3.6', await restored(backup, reads));
     const args = ['backup', output, `--endpoints=${server.endpoint}`];
     return { reads, args, server, peer: saveThenGzip(server.endpoint, output) };
   };
+  const withZstd = async (): Promise<Job> => {
+    const job = await fromServer('served for zstd');
+    return { ...job, args: [...job.args, '--compress=zstd'], peer: etcdkit('gzip', root, job.args) };
+  };
   return [
     { name: 'backup', target: 0.6, prepare: fromServer },
+    { name: 'zstd', target: 0.4, prepare: withZstd },
     onBackup('drill', ['drill', backup]),
     onBackup('k8s extract of all Pods', ['k8s', 'extract', backup, 'pods', '-o', output]),
     onBackup('k8s get of all Pods as YAML', ['k8s', 'get', backup, 'pods', '-o', 'yaml']),

@@ -48,7 +48,7 @@ export interface BackupOptions
   extends RunOptions, ConnectionOptions, HostOptions, RetentionRules, SseOptions {
   /** Name of the series of this job. Defaults to a hash of the endpoints. */
   source?: string | undefined;
-  /** Defaults to `gzip`. `zstd` needs less than half of the CPU. */
+  /** Defaults to `gzip`. `zstd` is faster, and its files are smaller. */
   compress?: 'gzip' | 'zstd' | undefined;
   /** Public keys of age, `age1…`. Each of their secret keys can decrypt the backup. */
   encryptTo?: readonly string[] | undefined;

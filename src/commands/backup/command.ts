@@ -20,7 +20,7 @@ const FLAGS = {
     kind: 'choice',
     words: ['gzip', 'zstd'],
     default: 'gzip',
-    text: 'Compress with this method; zstd needs less than half of the CPU',
+    text: 'Compress with this method; zstd is faster, and its files are smaller',
   },
   'encrypt-to': {
     kind: 'list',

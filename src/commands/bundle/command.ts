@@ -35,7 +35,7 @@ export const bundleCreateCommand = defineOperation({
   detail: [
     "The bundle of a stopped member holds its database and the .snap files and WAL segments needed to start it. A running member is copied first. With --endpoints, its database is fetched, and the directory supplies only the WAL. Without a directory, the bundle holds only the server's backup. If the server sends nothing for 5 minutes, or for --timeout, the command fails.",
     'Several files are treated as parts of one stopped member and recognized by name. The input is verified first, and refused if it is damaged.',
-    'The output name selects the format: .tar.gz, .tar, or .db.gz (database only, no manifest). With .zst in place of .gz, it is several times as fast. The name - writes a .tar.gz to stdout. The output is reproducible, and tar unpacks it to a data directory.',
+    'The output name selects the format: .tar.gz, .tar, or .db.gz (database only, no manifest). With .zst in place of .gz, it is faster and smaller. The name - writes a .tar.gz to stdout. The output is reproducible, and tar unpacks it to a data directory.',
     "A bundle holds all secrets of the cluster: store and send it like the cluster's own keys.",
   ],
   operands: { usage: '[dir|file...]', min: 0, max: Infinity, areInputs: true, upstream: 'own' },
