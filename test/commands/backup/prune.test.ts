@@ -67,6 +67,13 @@ test('removes nothing if a backup that the plan keeps has gone meanwhile', async
   assert.deepEqual(readdirSync(folder), MIXED.slice(0, 4));
 });
 
+test('removes nothing if a single rule has come to keep a backup meanwhile', async (t) => {
+  const names = [1, 2, 3].map((day) => backupName({ timeMs: Date.UTC(2020, 0, day) }));
+  const folder = folderWith(t, names);
+  const onConfirm = (): boolean => (rmSync(join(folder, names[1]!)), true);
+  await assert.rejects(backupPrune(folder, { keep: 2, onConfirm }), { code: 'backup.choice' });
+});
+
 test('prunes a bucket', async (t) => {
   const stub = await S3Stub.start(t);
   for (const name of MIXED) stub.objects.set(`etcd/${name}`, FILLER);

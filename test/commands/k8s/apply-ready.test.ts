@@ -116,3 +116,9 @@ test('does not throw on objects of an unexpected shape', () => {
     }
   }
 });
+
+test('keeps a deleted volume whose policy has retained its disk', () => {
+  const spec = { persistentVolumeReclaimPolicy: 'Retain', claimRef: { name: 'c' } };
+  const volume = { metadata: { name: 'v' }, spec };
+  assert.equal(reasonToLeaveOut(volume, place('persistentvolumes/v'), { isDeleted: true }), undefined);
+});

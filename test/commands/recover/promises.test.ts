@@ -266,3 +266,13 @@ failureTests('recover', [
     prepare: (folder) => fillDiskAt(folder, 'val5'),
   },
 ]);
+
+test('recover takes the later of two backups at one revision', async (t) => {
+  const folder = new Folder(t);
+  folder.addMember('data', unpacked('until/all-requests-3.6.tar.gz', 'data/member'));
+  await folder.run('recover data -o a.db --until index:75');
+  await folder.run('recover data -o b.db --until index:92');
+  await folder.run('recover a.db b.db -o out.db');
+  assert.notDeepEqual(userData(folder.buckets('out.db')), userData(folder.buckets('a.db')));
+  assert.deepEqual(userData(folder.buckets('out.db')), userData(folder.buckets('b.db')));
+});
