@@ -9,7 +9,7 @@
 import { isForeignWal, isRestoredByOldEtcdctl } from '../../check/agreement/position.ts';
 import type { AbsentWrite } from '../../check/agreement/subject.ts';
 import type { Finding } from '../../errors.ts';
-import type { EffectiveWal } from '../../datadir/effective-wal.ts';
+import { type EffectiveWal, isCertainSpan } from '../../datadir/effective-wal.ts';
 import type { PlacedState } from '../evidence/comparison.ts';
 import { compareWals, hasPutUpTo, readLastWrites, leadsTo } from '../evidence/shared-history.ts';
 import { EMPTY_STORE_REVISION } from '../../store/mvcc/newest-revision.ts';
@@ -77,8 +77,9 @@ export async function* findOwnWals(
  * The point of `--until` can lie in a backup that no entry has to follow. Common records do not show when two histories
  * parted, unless the database of the member still holds that point, and `databases.ts` compares the two.
  */
-export function* auditUnlinkedSource(audit: AuditCase, { scan }: ProvenSource): Iterable<LossOrLimit> {
+export function* auditUnlinkedSource(audit: AuditCase, source: ProvenSource): Iterable<LossOrLimit> {
   const { claim, scans, ownWals, result } = audit;
+  const { scan } = source;
   const [wal] = scans.wals;
   if (!claim.until || !scan || scan.member || !wal || ownWals.size > 0) return;
   const holdsPoint = (database: ScannedDatabase): boolean => {
@@ -87,11 +88,20 @@ export function* auditUnlinkedSource(audit: AuditCase, { scan }: ProvenSource): 
   };
   if (scans.databases.some((database) => database.member && isIntact(database) && holdsPoint(database)))
     return;
+  if (scans.wals.some((other) => leadsBeforeGap(other.wal, source))) return;
   const member = wal.member?.name ?? wal.name;
   yield reportLoss(
     'unproven',
     `nothing proves that ${scan.name} is of the history of ${member}, whose WAL does not lead to it`,
   );
+}
+
+/** Returns whether the entries before a gap have written the source. A restore needs the proof of `restores.ts`. */
+function leadsBeforeGap(wal: EffectiveWal, source: ProvenSource): boolean {
+  const { index, rows, revision, schema, scan } = source;
+  if (wal.isRestored || startsHistory(scan?.origin) || isForeignWal({ schema, wal })) return false;
+  const holdsEntry = wal.spans().some((span) => isCertainSpan(span) && span.termAt(index) !== undefined);
+  return holdsEntry && leadsTo(wal, readLastWrites(rows, revision), source);
 }
 
 type SourceWithLastWrites = ProvenSource & { lastWrites: ReturnType<typeof readLastWrites> };
