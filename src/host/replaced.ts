@@ -70,19 +70,16 @@ export function readRestoreRecord(
 export function listUnjoined(
   awaited: readonly AwaitedMember[],
   members: ReadonlyArray<{
-    name: string;
     peerUrls: readonly string[];
     hasStarted: boolean;
     isLearner: boolean;
   }>,
 ): AwaitedMember[] {
   const started = members.filter(({ hasStarted }) => hasStarted);
-  const hasJoined = ({ name, peerUrls, isLearner }: AwaitedMember): boolean =>
+  const hasJoined = ({ peerUrls, isLearner }: AwaitedMember): boolean =>
     started
       .filter((one) => isLearner || !one.isLearner)
-      .some((one) =>
-        peerUrls.length > 0 ? one.peerUrls.some((url) => peerUrls.includes(url)) : one.name.startsWith(name),
-      );
+      .some((one) => one.peerUrls.some((url) => peerUrls.includes(url)));
   return awaited.filter((member) => !hasJoined(member));
 }
 

@@ -110,8 +110,15 @@ export function assertSilent(old: readonly Member[], { peers }: DoctorFacts): vo
   );
 }
 
-/** Throws `member.refused` for a receipt whose host is out of reach. That host can have started or restored a cluster since. */
+/** Throws `member.refused` for a receipt whose host is unknown or out of reach. That host can have started or restored a cluster since. */
 export function assertStillStopped(stopped: readonly StoppedMember[], { peers }: DoctorFacts): void {
+  const unlisted = stopped.find(({ peerUrls }) => peerUrls.length === 0);
+  if (unlisted)
+    throw refusal(
+      'restore',
+      `this host does not know the address of ${unlisted.name}, so it cannot check that it is still stopped`,
+      `Run etcdkit member restore on the host of ${unlisted.name}, with the receipts of all other hosts.`,
+    );
   const unseen = stopped.find(({ peerUrls }) => {
     const asked = peers.filter(({ url }) => peerUrls.includes(url));
     return asked.length > 0 && !asked.some(({ isRefused }) => isRefused);

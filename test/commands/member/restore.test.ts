@@ -12,7 +12,7 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
-import { encodeReceipt, parseReceipt } from '../../../src/commands/member/receipt.ts';
+import { encodeReceipt, parseReceipt, tagOfUrl } from '../../../src/commands/member/receipt.ts';
 import { put } from '../../store/apply/state-machine.ts';
 import { sealed } from '../../store/database-builder.ts';
 import { runCommand } from '../../support/command.ts';
@@ -278,6 +278,13 @@ test('refuses a receipt whose host is out of reach, and names the members that a
   await assertRefused(receipts, /host of h3 is out of reach.*--gone h3/);
   const { stdout } = await h1.run(`restore --stopped ${ofH2} --gone h3 --dry-run`);
   assert.match(stdout, /goes on without h3/);
+});
+
+test('refuses the receipt of a member that has joined after the end of this data', async (t) => {
+  const { backup, stopOthers, assertRefused, h2 } = await setUp(t);
+  const ofH2 = parseReceipt(await h2.stop());
+  const late = encodeReceipt({ ...ofH2, name: 'h4', urlTag: tagOfUrl(peerUrlOf(4)), memberTag: 4 });
+  await assertRefused(`${backup} ${await stopOthers()} --stopped ${late}`, /not know the address of h4/);
 });
 
 test('takes the clock on a wiped host, although its old data is still beside it', async (t) => {
