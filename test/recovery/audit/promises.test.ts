@@ -148,6 +148,16 @@ const ROWS: readonly Row[] = [
     },
   ],
   [
+    'a backup that nothing links to the WAL of the point',
+    /^PARTIAL 4; .*nothing proves that \S+ is of the history/,
+    async (member, t) => {
+      const backup = fileOf(t, sealed(await member.commit()));
+      member.apply(...puts(3));
+      const wal = walPath(await member.directory({ firstIndex: member.lastIndex }));
+      return judge([backup, wal], { until: { revision: 4 } });
+    },
+  ],
+  [
     'a member that has lost its WAL',
     /^PARTIAL 4; .*has no segments/,
     async (member) => {
