@@ -8,6 +8,9 @@ import { DATABASE, Folder, PAGE, replacing } from '../support/promises.ts';
 import { type Request, SimulatedMember } from '../support/simulated-member.ts';
 import { ENTRY_TYPE, confChange } from '../../src/format/proto/raftpb.ts';
 import { encodeMember } from '../../src/format/proto/member-json.ts';
+import { NO_KEYS } from '../../src/check/agreement/subject.ts';
+import type { AffectedKey, Loss } from '../../src/recovery/evidence/losses.ts';
+import { Judgement, type ShownState } from '../../src/state/judgement.ts';
 
 const OBJECT_KEY = '/registry/configmaps/shop/app';
 const MARK = 'x'.repeat(PAGE);
@@ -115,4 +118,50 @@ test('a skipped deletion without an end is a doubt for every later key', async (
   const folder = await withTail(t, { deleteRange: { key: Buffer.from('l'), rangeEnd: Uint8Array.of(0) } });
   await folder.run('kv get data other', 3);
   await folder.run('kv get data k');
+});
+
+const span = (from: string, to: string): ShownState => ({
+  part: { from: Buffer.from(from), to: Buffer.from(to) },
+});
+
+test('a doubt on a key concerns the readers that can show it', () => {
+  const key: AffectedKey = { key: Buffer.from('c'), doubt: 'conflict', revision: 5 };
+  const range = { ...key, rangeEnd: Buffer.from('e') };
+  const rows: Array<[AffectedKey, ShownState, boolean]> = [
+    [key, {}, true],
+    [key, { part: NO_KEYS }, false],
+    [key, { revision: 5 }, true],
+    [key, { revision: 4 }, false],
+    [{ ...key, doubt: 'not-applied' }, { revision: 9 }, false],
+    [key, { isShown: (name) => name !== 'c' }, false],
+    [key, span('c', 'd'), true],
+    [key, span('a', 'c'), false],
+    [range, span('a', 'c'), false],
+    [range, span('a', 'ca'), true],
+    [range, span('d', 'z'), true],
+    [range, span('e', 'z'), false],
+  ];
+  for (const [i, [affected, shown, expected]] of rows.entries())
+    assert.equal(
+      new Judgement({ losses: [], keys: [affected] }, 'db').listFindings(shown).length,
+      Number(expected),
+      `row ${i}`,
+    );
+});
+
+test('a loss concerns the readers of its buckets', () => {
+  const readers: ShownState[] = [{}, span('a', 'b'), { part: NO_KEYS }];
+  const rows: Array<[Loss['kind'], number[]]> = [
+    ['bucket', [1, 0, 1]],
+    ['values', [1, 1, 0]],
+    ['entries', [1, 1, 1]],
+  ];
+  for (const [kind, expected] of rows) {
+    const judgement = new Judgement({ losses: [{ kind, message: 'lost' }], keys: [] }, 'db');
+    assert.deepEqual(
+      readers.map((shown) => judgement.listFindings(shown).length),
+      expected,
+      kind,
+    );
+  }
 });

@@ -1,6 +1,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { decodeOrigin, encodeOrigin, originOf } from '../../../src/store/schema/origin.ts';
+import {
+  decodeOrigin,
+  encodeOrigin,
+  isRescued,
+  type OriginFacts,
+  originOf,
+  startsHistory,
+} from '../../../src/store/schema/origin.ts';
 
 const STATE = { consistentIndex: 7, members: [{ id: 2n ** 63n }, { id: 1n }], revision: 5 };
 const storedOrigin = decodeOrigin(encodeOrigin({ command: 'edit', changes: ['one'] }, STATE));
@@ -24,4 +31,25 @@ test('rejects a malformed record', () => {
   const changed = [{ changes: [1] }, { revision: '5' }, { members: undefined }, { command: null }];
   for (const text of ['', 'null', '[]', ...changed.map((one) => JSON.stringify({ ...storedOrigin, ...one }))])
     assert.throws(() => decodeOrigin(Buffer.from(text)), { code: 'schema.meta' });
+});
+
+test('tells from the record whether a WAL can continue a backup, and whether it is meant to keep every write', () => {
+  const rows: Array<[OriginFacts, isDerived: boolean, starts: boolean, rescued: boolean]> = [
+    [{ command: 'save', changes: [] }, false, false, true],
+    [{ command: 'save', changes: [], doubt: 'a minority' }, true, false, true],
+    [{ command: 'save', changes: ['one'] }, true, true, true],
+    [{ command: 'recover', changes: [] }, true, false, true],
+    [{ command: 'recover', changes: ['one'], isEarlier: true }, true, true, false],
+    [{ command: 'edit', changes: [] }, true, true, false],
+  ];
+  for (const [facts, ...expected] of rows) {
+    const schema = { ...STATE, storedOrigin: decodeOrigin(encodeOrigin(facts, STATE)) };
+    const origin = originOf(schema, 5);
+    assert.deepEqual(
+      [origin !== undefined, startsHistory(origin), isRescued(schema, 5)],
+      expected,
+      JSON.stringify(facts),
+    );
+    assert.equal(isRescued(schema, 6), false);
+  }
 });

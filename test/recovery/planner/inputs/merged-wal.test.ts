@@ -17,6 +17,9 @@ import { runCommand } from '../../../support/command.ts';
 import { liveAt, versionsIn } from '../../../support/recovery-truth.ts';
 import { scratch } from '../../../support/scratch.ts';
 import { type Request, UNSYNCED_DISK } from '../../../support/simulated-member.ts';
+import type { WalEntry } from '../../../../src/datadir/effective-wal.ts';
+import { MergedWal } from '../../../../src/recovery/planner/inputs/merged-wal.ts';
+import { entryOf, literalWal, type WalSpec } from './literal-wals.ts';
 
 /** Member ids start at 1, and the learners follow the voters. */
 interface Cluster {
@@ -186,4 +189,111 @@ test('does not continue a database with an entry of an earlier term', async (t) 
 test('reports a committed entry that cannot be decoded as a loss', async (t) => {
   const walDir = writeWal(t, THREE, 1, { entries: [Uint8Array.of(0xff)], isCommitted: true });
   assert.deepEqual(await outcomeOf(t, [walDir]), { keys: SKIPPED.keys, losses: ['later-writes'] });
+});
+
+/** Parses entries of the form `INDEX@TERM`. */
+function walOf(text: string, spec?: WalSpec): ReturnType<typeof literalWal> {
+  const entries = Array.from(text.matchAll(/(\d+)@(\d+)/g), ([, index, term]) =>
+    entryOf({}, Number(index), Number(term)),
+  );
+  return literalWal(entries, spec);
+}
+
+const show = (entries: Iterable<WalEntry>): string =>
+  Array.from(entries, ({ index, term }) => `${index}@${term}`).join(' ');
+const ONLY_COMMITTED = { voters: () => [1n, 2n, 3n], keepTail: false };
+const START = { index: 0, term: undefined };
+
+test('prefers committed entries, then the latest term, then the longest WAL', () => {
+  const rows: Array<[Array<ReturnType<typeof walOf>>, string]> = [
+    [[walOf('1@2 2@2', { commit: 1 }), walOf('1@2 2@2 3@2', { commit: 1 })], '1@2 2@2 3@2'],
+    [[walOf('1@2 2@2 3@2', { commit: 1 }), walOf('2@3', { commit: 1 })], '1@2 2@3'],
+    [[walOf('1@2 2@2'), walOf('1@2 2@3', { commit: 1 })], '1@2 2@2'],
+    [[walOf('1@2'), walOf('2@2', { isUncertain: true })], '1@2'],
+  ];
+  for (const [wals, expected] of rows)
+    for (const ordered of [wals, wals.toReversed()]) {
+      const wal = new MergedWal(ordered, []);
+      assert.equal(show(wal.entriesIn(0, wal.lastIndex)), expected);
+      assert.equal(show(wal.entriesAfter(START, { ...ONLY_COMMITTED, keepTail: true })), expected);
+    }
+});
+
+test('stops at a gap, but lists the entries behind it', () => {
+  const wal = new MergedWal([walOf('1@2 2@2'), walOf('4@2 5@2 6@2', { commit: 5 })], []);
+  assert.deepEqual(
+    [wal.firstIndex, wal.lastIndex, wal.reach(START), wal.reach({ index: 3, term: 2 })],
+    [1, 6, 2, 6],
+  );
+  assert.equal(show(wal.entriesIn(1, 5)), '2@2 4@2 5@2');
+  assert.deepEqual(
+    [false, true].map((keepTail) => wal.lastCommitted({ ...ONLY_COMMITTED, keepTail })),
+    [5, 6],
+  );
+  assert.equal(
+    new MergedWal([walOf('1@2'), walOf('4@2', { commit: 1 })], []).lastCommitted(ONLY_COMMITTED),
+    1,
+  );
+});
+
+test('takes the entries for committed that a database has applied in the same term', () => {
+  for (const [index, term, expected] of [
+    [3, 2, '1@2 2@2 3@2'],
+    [3, 3, '1@2 2@2'],
+    [3, undefined, '1@2 2@2'],
+    [1, 2, '1@2 2@2'],
+  ] as const) {
+    const wal = new MergedWal([walOf('1@2 2@2 3@2 4@2', { commit: 2 })], [{ index, term }]);
+    assert.equal(show(wal.entriesAfter(START, ONLY_COMMITTED)), expected);
+  }
+});
+
+test('continues a state only with the entries of its own log', () => {
+  for (const [index, term, lastForcedIndex, expected] of [
+    [1, 2, 0, 'neither'],
+    [2, 3, 0, 'continues'],
+    [2, 4, 0, 'neither'],
+    [3, 3, 0, 'continues'],
+    [3, undefined, 0, 'continues'],
+    [3, 2, 2, 'contradicts'],
+    [3, 2, 3, 'continues'],
+    [4, 3, 0, 'neither'],
+  ] as const) {
+    const [wal, point] = [new MergedWal([walOf('3@3 4@3', { lastForcedIndex })], []), { index, term }];
+    assert.deepEqual(
+      [wal.continues(point), wal.contradicts(point)],
+      [expected === 'continues', expected === 'contradicts'],
+      `${index}@${term}`,
+    );
+  }
+  assert.equal(
+    new MergedWal([walOf('3@2', { commit: 2 }), walOf('3@3')], []).contradicts({ index: 3, term: 3 }),
+    false,
+  );
+});
+
+test('only a state of a later term beyond every commit overwrites the tails', () => {
+  const wal = new MergedWal([walOf('1@2 2@2 3@3', { commit: 2 }), walOf('1@2')], []);
+  const points = [
+    { index: 3, term: 4 },
+    { index: 2, term: 4 },
+    { index: 9, term: 3 },
+  ];
+  assert.deepEqual(
+    points.map((point) => wal.isOverwrittenBy(point)),
+    [true, false, false],
+  );
+});
+
+test('only a WAL of a new cluster that begins at entry 1 leads from the empty database', () => {
+  const wals = [
+    walOf('1@2'),
+    walOf('2@2'),
+    walOf('1@2', { isRestored: true }),
+    walOf('1@2', { hasNormalEntry: false }),
+  ];
+  assert.deepEqual(
+    wals.map((wal) => new MergedWal([wal], []).isFromStart),
+    [true, false, false, false],
+  );
 });

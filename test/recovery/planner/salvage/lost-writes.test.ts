@@ -15,6 +15,14 @@ import { liveAt, readLost, versionsIn } from '../../../support/recovery-truth.ts
 import { scratch } from '../../../support/scratch.ts';
 import { SimulatedMember, UNSYNCED_DISK } from '../../../support/simulated-member.ts';
 import { compact, swap } from '../../../support/workloads.ts';
+import { Pacer } from '../../../../src/base/work/pacer.ts';
+import { requestIn } from '../../../../src/recovery/evidence/shared-history.ts';
+import { RecordSet } from '../../../../src/recovery/planner/pages/record-set.ts';
+import { withLostCompares } from '../../../../src/recovery/planner/salvage/lost-writes.ts';
+import { repairHistory } from '../../../../src/recovery/planner/salvage/repair-history.ts';
+import { deletion, put as record } from '../../../store/database-builder.ts';
+import { entryOf } from '../inputs/literal-wals.ts';
+import { coverage, fileOrigin, found } from '../pages/found-records.ts';
 
 const PAGE_SIZE = 4096;
 const KEY_COUNT = 60;
@@ -89,4 +97,23 @@ test('keeps the records of a damaged database from the leader, which the WAL doe
   );
   appendTo(dataDir, (writer) => writer.entry(member.append(new Uint8Array())));
   await assertSaves(t, member, dataDir, 'k30');
+});
+
+test('lets a compare pass only if it names a lost revision, and its key has no later record', async () => {
+  const set = new RecordSet();
+  const rows = [record(2, 'early'), record(3, 'gone'), deletion(4, 'gone'), record(6, 'late')];
+  set.addCovered(found(fileOrigin('db'), rows), coverage('1-4 6'));
+  const job = { set, revision: 6, compactRevision: -1, confirmed: [], keepsGaps: true, pacer: new Pacer() };
+  const repaired = await repairHistory(job);
+  for (const [key, seen, expected] of [
+    ['early', 5, 2n],
+    ['early', 4, 4n],
+    ['early', 6, 6n],
+    ['gone', 5, 0n],
+    ['absent', 5, 0n],
+    ['late', 5, 5n],
+  ] as const) {
+    const { txn } = requestIn(withLostCompares(entryOf(swap(key, 'v', seen), 9), repaired))!;
+    assert.equal(txn!.compare[0]!.modRevision ?? 0n, expected, `${key} at ${seen}`);
+  }
 });

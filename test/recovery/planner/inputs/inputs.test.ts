@@ -16,6 +16,7 @@ import { saveSnapshot } from '../../../../src/commands/save/stopped-member.ts';
 import { filesIn } from '../../../check/directories.ts';
 import { put } from '../../../store/apply/state-machine.ts';
 import { MEMBER, sealed } from '../../../store/database-builder.ts';
+import { NEEDS_LOCKS } from '../../../support/needs.ts';
 import { scratch } from '../../../support/scratch.ts';
 import { databasePath, SimulatedMember, UNSYNCED_DISK, walPath } from '../../../support/simulated-member.ts';
 import { compact } from '../../../support/workloads.ts';
@@ -148,7 +149,7 @@ test('does not choose between the backups of two clusters without a loss', async
   assert.equal((await plan(...paths)).verdict, 'PARTIAL');
 });
 
-test('refuses the WAL of a running member without its database', async (t) => {
+test('refuses the WAL of a running member without its database', NEEDS_LOCKS, async (t) => {
   const dataDir = await (await SimulatedMember.start(t)).directory();
   rmSync(databasePath(dataDir));
   const [segment] = filesIn(walPath(dataDir)).paths;

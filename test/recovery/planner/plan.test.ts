@@ -30,6 +30,7 @@ import { put, remove } from '../../store/apply/state-machine.ts';
 import { MEMBER, sealed, text } from '../../store/database-builder.ts';
 import { type GradedReport, recoverGraded } from '../../support/graded-recovery.ts';
 import { liveAt, readLost, versionsIn } from '../../support/recovery-truth.ts';
+import { needs } from '../../support/needs.ts';
 import { scratch } from '../../support/scratch.ts';
 import {
   databasePath,
@@ -590,7 +591,7 @@ test('rebuilds a lost leaf below the compaction from the first entries of a purg
   assert.equal((await run(t, [dataDir])).values.size, 60);
 });
 
-test('sets aside a pipe in a folder of backups', async (t) => {
+test('sets aside a pipe in a folder of backups', needs('mkfifo'), async (t) => {
   const member = await memberWith(t, ...puts(3));
   const folder = dirname(fileOf(t, await backupOf(member)));
   execFileSync('mkfifo', [join(folder, 'pipe')]);
