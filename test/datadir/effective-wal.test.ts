@@ -66,3 +66,22 @@ test('distinguishes --force-new-cluster from a conflict with another leader', as
   assert.equal((await scan(t, '1@2 v1@2 2@2 3@2 2@3 v2@3')).lastForcedIndex, 3);
   assert.equal((await scan(t, '1@2 v1@2 2@2 3@2 2@3 c2@3')).lastForcedIndex, 0);
 });
+
+test('keeps only the committed entries from before a received snapshot, as a span of their own', async (t) => {
+  const wal = await scan(t, '1@2 2@2 c2@2 3@2 s9@3 c9@3 10@3 11@3 c10@3');
+  assert.deepEqual(
+    wal.spans().map(({ firstIndex, lastIndex, commit }) => [firstIndex, lastIndex, commit]),
+    [
+      [1, 2, 2],
+      [10, 11, 10],
+    ],
+  );
+  assert.deepEqual(
+    [1, 2, 3, 10].map((index) => wal.around(index).lastIndex),
+    [2, 2, 11, 11],
+  );
+  assert.deepEqual(
+    [2, 9, 10, 11, 12].map((index) => wal.termAt(index)),
+    [undefined, undefined, 3, 3, undefined],
+  );
+});

@@ -10,63 +10,30 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { test, type TestContext } from 'node:test';
+import { test } from 'node:test';
 import { MemorySource } from '../../src/base/fs/source.ts';
 import { verify } from '../../src/check/verify.ts';
 import { ToolError } from '../../src/errors.ts';
 import { BoltFile } from '../../src/format/bolt/file.ts';
-import { formatSnapName, receivedName } from '../../src/format/snap/file.ts';
+import { receivedName } from '../../src/format/snap/file.ts';
 import { listSegments, WalReader } from '../../src/format/wal/reader.ts';
 import { plainContext } from '../../src/context.ts';
 import { hashkv } from '../../src/commands/hashkv/hashkv.ts';
 import { recover } from '../../src/recovery/recover.ts';
 import { restoreSnapshot } from '../../src/commands/restore/restore.ts';
-import { type SavedMember, saveSnapshot } from '../../src/commands/save/stopped-member.ts';
 import { RecordView } from '../../src/store/mvcc/record.ts';
-import { snapFile, unchangedTree } from '../check/directories.ts';
+import { unchangedTree } from '../check/directories.ts';
 import { put } from '../store/apply/state-machine.ts';
 import { MEMBER } from '../store/database-builder.ts';
 import { runCommand } from '../support/command.ts';
 import { fixture } from '../support/fixtures.ts';
-import { appendTo, copyFixture } from '../support/member-copy.ts';
+import { copyFixture } from '../support/member-copy.ts';
 import { scratch } from '../support/scratch.ts';
 import { flagsAt, serveAt } from '../support/served.ts';
 import { contentOf, databasePath, SimulatedMember, walPath } from '../support/simulated-member.ts';
 import { puts } from '../support/workloads.ts';
 import { mapDatabase } from '../fuzz/database-map.ts';
-
-const PAGE_SIZE = 4096;
-
-/** Returns a member with two commits: the older one at entry 22, the newer one at entry 32. */
-async function twoCommits(
-  t: TestContext,
-): Promise<{ member: SimulatedMember; older: Buffer; newer: Buffer }> {
-  const member = await SimulatedMember.start(t);
-  member.apply(...puts(20));
-  const older = await member.commit();
-  member.apply(...puts(10));
-  return { member, older, newer: await member.commit() };
-}
-
-function save(dataDir: string, acceptLoss = false): Promise<SavedMember> {
-  return unchangedTree(dataDir, () =>
-    saveSnapshot({ dataDir, output: `${dataDir}.db`, acceptLoss }, plainContext()),
-  );
-}
-
-async function assertRecovers(
-  dataDir: string,
-  base: SavedMember['replay']['baseKind'],
-  expected: Buffer,
-): Promise<void> {
-  const report = await save(dataDir);
-  assert.equal(report.replay.baseKind, base);
-  assert.equal(report.warnings.length, base === 'received database' ? 0 : 1, report.warnings.join('\n'));
-  assert.deepEqual(contentOf(readFileSync(report.output)), contentOf(expected));
-}
-
-const zeroPage = (file: Buffer, id: number): Buffer =>
-  Buffer.from(file).fill(0, id * PAGE_SIZE, (id + 1) * PAGE_SIZE);
+import { assertRecovers, PAGE_SIZE, save, twoCommits, zeroPage } from './saved-members.ts';
 
 test('zero-filled-database: rebuilds the state from a complete WAL', async (t) => {
   const { member, newer } = await twoCommits(t);
@@ -91,22 +58,6 @@ for (const version of ['3.4', '3.5', '3.6', '3.7'] as const) {
   });
 }
 
-test('unwritten-root-page: uses the older meta page, also beside a purged WAL', async (t) => {
-  const { member, newer } = await twoCommits(t);
-  const database = zeroPage(newer, new BoltFile(new MemorySource(newer)).live.root);
-  await assertRecovers(await member.directory({ database }), 'older meta page', newer);
-  await assertRecovers(await member.directory({ database, firstIndex: 20 }), 'older meta page', newer);
-  await assert.rejects(save(await member.directory({ database, firstIndex: 25 })), { code: 'bolt.page.id' });
-});
-
-test('uses a received database that has not replaced the old one yet', async (t) => {
-  const { member, older, newer } = await twoCommits(t);
-  member.apply(put('after'));
-  const dataDir = await member.directory({ database: older, firstIndex: 33 });
-  writeFileSync(join(dirname(databasePath(dataDir)), receivedName(32)), newer);
-  await assertRecovers(dataDir, 'received database', await member.commit());
-});
-
 test('old-directory-copied-over-newer: saves what recover finds', async (t) => {
   const { member, older } = await twoCommits(t);
   const dataDir = await member.directory({ cuts: [28] });
@@ -119,23 +70,6 @@ test('old-directory-copied-over-newer: saves what recover finds', async (t) => {
     contentOf(readFileSync(output)),
   );
   assert.match(report.losses[0]!.message, /5 WAL entries are lost, first entry 23/);
-});
-
-test('skips a damaged entry only if the database has applied it', async (t) => {
-  const { member, older, newer } = await twoCommits(t);
-  const damagedUpTo = async (cut: number, value: string): Promise<string> => {
-    const dataDir = await member.directory({ database: older, cuts: [cut] });
-    const { path } = listSegments(walPath(dataDir)).segments[0]!;
-    const segment = readFileSync(path);
-    segment[segment.lastIndexOf(value)]! ^= 1;
-    writeFileSync(path, segment);
-    return dataDir;
-  };
-  await assertRecovers(await damagedUpTo(23, 'v5'), 'database', newer);
-  const { output } = await save(await damagedUpTo(24, 'v5'));
-  assert.deepEqual(contentOf(readFileSync(output)), contentOf(newer));
-  // Entry 23 writes `v0` again.
-  await assert.rejects(save(await damagedUpTo(24, 'v0')), { code: 'wal.record.crc' });
 });
 
 test('every reader applies the entries behind damage that the database does not need', async (t) => {
@@ -171,42 +105,6 @@ test('reads an earlier revision of a member that has lost a later page', async (
   assert.match(stdout, /version 1[^]*version 2/);
   assert.equal(stderr.match(/zeroed or overwritten/g)?.length, 1);
 });
-
-test('does not replace a database with the state of a shorter WAL', async (t) => {
-  const { member } = await twoCommits(t);
-  const dataDir = await member.directory({ lastIndex: 25 });
-  await assert.rejects(save(dataDir), { code: 'log.tail' });
-  const { verdict, revision } = await recover([dataDir], {}, plainContext());
-  assert.deepEqual([verdict, revision], ['PARTIAL', 31]);
-});
-
-/** Ways to record in a data directory that an entry was committed. */
-const COMMIT_PROOFS: Record<string, (dataDir: string, index: number) => void> = {
-  'its commit index': (dataDir, commit) =>
-    appendTo(dataDir, (writer) => writer.state({ term: 2, vote: MEMBER.id, commit })),
-  'a raft snapshot'(dataDir, index) {
-    const snapshot = { index, term: 2 };
-    writeFileSync(join(dataDir, 'member', 'snap', formatSnapName(snapshot)), snapFile(snapshot));
-  },
-};
-
-for (const [proof, recordCommit] of Object.entries(COMMIT_PROOFS)) {
-  test(`does not rebuild a database from a WAL that ends before ${proof}`, async (t) => {
-    const { member, newer } = await twoCommits(t);
-    const committedUpTo = async (index: number): Promise<string> => {
-      const dataDir = await member.directory({ database: Buffer.alloc(newer.length) });
-      recordCommit(dataDir, index);
-      return dataDir;
-    };
-    await assertRecovers(await committedUpTo(member.lastIndex), 'empty database', newer);
-    const incomplete = await committedUpTo(member.lastIndex + 1);
-    await assert.rejects(save(incomplete), { code: 'recover.loss' });
-    rmSync(databasePath(incomplete));
-    const { exitCode, stderr } = await runCommand(['kv', 'ls', incomplete]);
-    assert.equal(exitCode, 3);
-    assert.match(stderr, /entry 33 is missing/);
-  });
-}
 
 test('copied-while-running: reports the damage and restores revision 9924', async (t) => {
   const archive = fixture('datadir/copied-while-running-3.6.tar.gz');

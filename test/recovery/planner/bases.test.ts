@@ -11,7 +11,8 @@ import { plainContext } from '../../../src/context.ts';
 import type { RecoveryRequest } from '../../../src/recovery/recover.ts';
 import { restoreSnapshot } from '../../../src/commands/restore/restore.ts';
 import { put } from '../../store/apply/state-machine.ts';
-import { MEMBER, sealed } from '../../store/database-builder.ts';
+import { encodeIndex } from '../../../src/store/schema/rows.ts';
+import { buildDatabase, MEMBER, metaRows, put as record, sealed } from '../../store/database-builder.ts';
 import { fixture } from '../../support/fixtures.ts';
 import { type GradedReport, recoverGraded } from '../../support/graded-recovery.ts';
 import { appendTo, copyFixture } from '../../support/member-copy.ts';
@@ -19,6 +20,13 @@ import { liveAt, readLost, versionsIn } from '../../support/recovery-truth.ts';
 import { scratch } from '../../support/scratch.ts';
 import { databasePath, type Request, SimulatedMember, walPath } from '../../support/simulated-member.ts';
 import { puts, swap } from '../../support/workloads.ts';
+import { disposableList } from '../../../src/base/closing.ts';
+import { Pacer } from '../../../src/base/work/pacer.ts';
+import { type OpenedInput, openInput } from '../../../src/input/input.ts';
+import { InputFacts } from '../../../src/recovery/evidence/facts.ts';
+import { listCandidates } from '../../../src/recovery/planner/bases.ts';
+import { RecoveryInputs } from '../../../src/recovery/planner/inputs/inputs.ts';
+import { MergedWal } from '../../../src/recovery/planner/inputs/merged-wal.ts';
 
 const BACKUP = fixture('snap/snap-3.6.db');
 const SHA256_SIZE = 32;
@@ -251,4 +259,50 @@ test('names the version for a restore if the WAL has downgraded the cluster', as
   const { downgradedVersion, warnings } = await plan([await member.directory({ database })]);
   assert.match(warnings.join(), /restore needs --target-version 3.5/);
   assert.equal(downgradedVersion, '3.5');
+});
+
+/** Returns the consistent indexes of the candidates, in the order in which they are tried. */
+async function candidateIndexes(paths: string[]): Promise<number[]> {
+  const pacer = new Pacer();
+  using facts = new InputFacts(pacer);
+  using inputs = disposableList<OpenedInput>();
+  for (const path of paths) inputs.push(await openInput(path, {}, plainContext()));
+  const { databases, wals } = await RecoveryInputs.read(inputs, facts);
+  const candidates = await listCandidates({
+    databases,
+    wals,
+    wal: new MergedWal(wals, []),
+    version: '3.6',
+    pacer,
+  });
+  return candidates.map(({ point }) => point.index);
+}
+
+test("tries the newest state first, but a member's own database if its WAL leads as far", async (t) => {
+  const member = await SimulatedMember.start(t);
+  const folder = scratch(t);
+  const stateAt = (index: number, revision: number): Uint8Array => {
+    const records = Array.from({ length: revision - 1 }, (_, i) =>
+      record(i + 2, `k${i}`, { value: `v${i}` }),
+    );
+    return buildDatabase({ records, buckets: { meta: metaRows({ consistent_index: encodeIndex(index) }) } });
+  };
+  const backupAt = (index: number, revision: number): string => {
+    const path = join(folder, `${index}.db`);
+    writeFileSync(path, sealed(stateAt(index, revision)));
+    return path;
+  };
+  member.apply(...puts(3), { authUserList: {} });
+  const backups = [backupAt(4, 3), backupAt(5, 4), backupAt(6, 4)];
+  assert.deepEqual(await candidateIndexes([...backups, backupAt(9, 2)]), [6, 5, 4, 9]);
+  for (const [wal, expected] of [
+    [{}, [3, 6, 5, 4, 0]],
+    [{ firstIndex: 4 }, [3, 6, 5, 4]],
+    [{ firstIndex: 5 }, [6, 5, 4, 3]],
+    [{ lastIndex: 5 }, [6, 5, 4, 3, 0]],
+  ] as const)
+    assert.deepEqual(
+      await candidateIndexes([await member.directory({ database: stateAt(3, 2), ...wal }), ...backups]),
+      expected,
+    );
 });

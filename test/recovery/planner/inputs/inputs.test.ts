@@ -15,11 +15,18 @@ import { restoreSnapshot } from '../../../../src/commands/restore/restore.ts';
 import { saveSnapshot } from '../../../../src/commands/save/stopped-member.ts';
 import { filesIn } from '../../../check/directories.ts';
 import { put } from '../../../store/apply/state-machine.ts';
-import { MEMBER, sealed } from '../../../store/database-builder.ts';
+import { buildDatabase, MEMBER, metaRows, put as record, sealed } from '../../../store/database-builder.ts';
 import { NEEDS_LOCKS } from '../../../support/needs.ts';
 import { scratch } from '../../../support/scratch.ts';
 import { databasePath, SimulatedMember, UNSYNCED_DISK, walPath } from '../../../support/simulated-member.ts';
 import { compact } from '../../../support/workloads.ts';
+import { disposableList } from '../../../../src/base/closing.ts';
+import { Pacer } from '../../../../src/base/work/pacer.ts';
+import { type OpenedInput, openInput } from '../../../../src/input/input.ts';
+import { InputFacts } from '../../../../src/recovery/evidence/facts.ts';
+import { RecoveryInputs } from '../../../../src/recovery/planner/inputs/inputs.ts';
+import { encodeOrigin, ORIGIN_KEY, type OriginFacts } from '../../../../src/store/schema/origin.ts';
+import { encodeIndex } from '../../../../src/store/schema/rows.ts';
 
 const context = plainContext({ disk: UNSYNCED_DISK });
 const plan = (...inputs: string[]): Promise<RecoverReport> => recover(inputs, {}, context);
@@ -156,4 +163,71 @@ test('refuses the WAL of a running member without its database', NEEDS_LOCKS, as
   using _lock = await lockExclusive(segment!, { timeoutMs: 0 });
   for (const path of [dataDir, walPath(dataDir), segment!])
     await assert.rejects(plan(path), { code: 'lock.held' });
+});
+
+type Derived = [revision: number, index: number, origin: OriginFacts];
+
+/** Returns the positions of the derived backups that are not set aside. */
+async function listUsed(t: TestContext, backups: Derived[]): Promise<number[]> {
+  const folder = scratch(t);
+  using facts = new InputFacts(new Pacer());
+  using inputs = disposableList<OpenedInput>();
+  for (const [i, [revision, consistentIndex, origin]] of backups.entries()) {
+    const stored = encodeOrigin(origin, { consistentIndex, revision, members: [MEMBER] });
+    const meta = metaRows({ consistent_index: encodeIndex(consistentIndex), [ORIGIN_KEY]: stored });
+    const path = join(folder, `${i}.db`);
+    writeFileSync(path, sealed(buildDatabase({ records: [record(revision, 'k')], buckets: { meta } })));
+    inputs.push(await openInput(path, {}, context));
+  }
+  const { databases } = await RecoveryInputs.read(inputs, facts);
+  return databases.map(({ name }) => inputs.findIndex((input) => input.name === name));
+}
+
+test('prefers an exact edit to any other derived backup, and otherwise the furthest one', async (t) => {
+  const partial = { command: 'recover', changes: ['lost'], isLossy: true };
+  const edit = { command: 'edit', changes: ['one'] };
+  const rows: Array<[worse: Derived, better: Derived]> = [
+    [
+      [5, 30, partial],
+      [6, 20, partial],
+    ],
+    [
+      [5, 20, partial],
+      [5, 21, partial],
+    ],
+    [
+      [9, 30, partial],
+      [5, 20, edit],
+    ],
+    [
+      [9, 30, partial],
+      [5, 20, { ...edit, isLossy: true }],
+    ],
+    [
+      [9, 30, { ...edit, isLossy: true }],
+      [5, 20, edit],
+    ],
+    [
+      [4, 20, { ...edit, changes: ['one', 'stopped'] }],
+      [5, 20, edit],
+    ],
+  ];
+  for (const [worse, better] of rows) {
+    assert.deepEqual(await listUsed(t, [worse, better]), [1]);
+    assert.deepEqual(await listUsed(t, [better, worse]), [0]);
+  }
+  for (const other of [
+    [5, 20, { ...edit, changes: ['one', 'two'] }],
+    [4, 20, edit],
+  ] satisfies Derived[])
+    await assert.rejects(listUsed(t, [[5, 20, edit], other]), { code: 'agreement.cluster' });
+});
+
+test('refuses the WALs of two clusters, and two logs of one cluster', async (t) => {
+  const [one, other] = [await SimulatedMember.start(t), await SimulatedMember.start(t)];
+  one.apply(put('a', '1'));
+  other.apply(put('a', '2'));
+  const own = walPath(await one.directory());
+  for (const dataDir of [await one.directory({ clusterId: 5n }), await other.directory()])
+    await assert.rejects(plan(own, walPath(dataDir)), { code: 'agreement.cluster' });
 });
