@@ -32,6 +32,7 @@ test('chooses the newest snapshot that etcd can start from, and the segments fro
     [{}, [snapName(30)], 30],
     [{ consistentIndex: 30, commit: 30, received: [30] }, [snapName(30)], 30],
     [{ consistentIndex: undefined }, [snapName(30)], 30],
+    [{ consistentIndex: 30 }, [snapName(30)], 30],
     [{ consistentIndex: 29 }, [snapName(15)], 10],
     [{ commit: 29 }, [snapName(15)], 10],
     [{ consistentIndex: 29, received: [30] }, [snapName(30), receivedName(30)], 20],

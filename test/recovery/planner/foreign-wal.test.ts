@@ -19,7 +19,14 @@ async function isRefused(trees: Tree[], over: object): Promise<boolean> {
   const reader = { metadata: { nodeId: 1n, clusterId: 5n } };
   const input = {
     path: 'wal',
-    wal: { reader, cluster: { events: [] }, records: [], termAt: () => undefined, segments: [{ path: 'wal/0' }], ...over },
+    wal: {
+      reader,
+      cluster: { events: [] },
+      records: [],
+      termAt: () => undefined,
+      segments: [{ path: 'wal/0' }],
+      ...over,
+    },
   };
   const databases = trees.map(({ memberId, revision, isOwn, voters = [memberId] }) => {
     const { schema } = literalMember({ schema: { members: [memberWithId(memberId)] } });

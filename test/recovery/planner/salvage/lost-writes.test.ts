@@ -18,11 +18,14 @@ import { compact, swap } from '../../../support/workloads.ts';
 import { Pacer } from '../../../../src/base/work/pacer.ts';
 import { requestIn } from '../../../../src/recovery/evidence/shared-history.ts';
 import { RecordSet } from '../../../../src/recovery/planner/pages/record-set.ts';
-import { withLostCompares } from '../../../../src/recovery/planner/salvage/lost-writes.ts';
+import { latin1 } from '../../../../src/base/bytes/order.ts';
+import { keyValue } from '../../../../src/format/proto/mvccpb.ts';
+import type { RecordOrigin } from '../../../../src/recovery/planner/pages/found-record.ts';
+import { repairValues, withLostCompares } from '../../../../src/recovery/planner/salvage/lost-writes.ts';
 import { repairHistory } from '../../../../src/recovery/planner/salvage/repair-history.ts';
 import { deletion, put as record } from '../../../store/database-builder.ts';
 import { entryOf } from '../inputs/literal-wals.ts';
-import { coverage, fileOrigin, found } from '../pages/found-records.ts';
+import { coverage, fileOrigin, found, FROM_WAL } from '../pages/found-records.ts';
 
 const PAGE_SIZE = 4096;
 const KEY_COUNT = 60;
@@ -115,5 +118,29 @@ test('lets a compare pass only if it names a lost revision, and its key has no l
   ] as const) {
     const { txn } = requestIn(withLostCompares(entryOf(swap(key, 'v', seen), 9), repaired))!;
     assert.equal(txn!.compare[0]!.modRevision ?? 0n, expected, `${key} at ${seen}`);
+  }
+});
+
+test('repairs a doubtful value from a put that it is a damaged copy of, unless a later put has that value', async () => {
+  const whole = 'abcdefgh'.repeat(400);
+  const damaged = whole.slice(0, 1024) + '\0'.repeat(1024) + whole.slice(2048);
+  const rows: Array<[RecordOrigin, doubt: 'zero-sector' | undefined, contradicted: string[], puts: string[], string[]]> = [
+    [fileOrigin('db'), 'zero-sector', [], [whole], [whole]],
+    [fileOrigin('db'), undefined, ['k'], [whole], [whole]],
+    [fileOrigin('db'), undefined, ['other'], [whole], []],
+    [fileOrigin('db'), 'zero-sector', [], ['another value'], []],
+    [fileOrigin('db'), 'zero-sector', [], [whole, damaged], []],
+    [FROM_WAL, undefined, ['k'], [whole], []],
+  ];
+  for (const [i, [origin, doubt, contradicted, values, expected]] of rows.entries()) {
+    const set = new RecordSet();
+    set.addCovered(found(origin, [record(2, 'k', { value: damaged })], { doubt }), coverage('1-2'));
+    const job = { set, revision: 2, compactRevision: -1, confirmed: [], keepsGaps: true, pacer: new Pacer() };
+    const entries = values.map((value, at) => entryOf(put('k', value), at + 3));
+    assert.deepEqual(
+      repairValues(new Set(contradicted), await repairHistory(job), entries).map(({ value }) => latin1(keyValue.decode(value).value)),
+      expected,
+      `row ${i}`,
+    );
   }
 });

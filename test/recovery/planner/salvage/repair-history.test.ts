@@ -151,3 +151,9 @@ test('only the WAL overrides a record that has survived the compaction', async (
     );
   }
 });
+
+test('a record at the revision of the compaction needs no predecessor, and the next one does', async () => {
+  const rows = [put(2, 'a'), update(4, 'b', 3, 2)];
+  assert.deepEqual(await outcome(setOf([rows, '1-4', 4])), ['2 4', 4]);
+  assert.deepEqual(await outcome(setOf([rows, '1-4', 3])), ['2 4:history', 4]);
+});

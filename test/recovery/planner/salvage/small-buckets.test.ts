@@ -122,3 +122,14 @@ test('lifts only the restrictions that began within the entries', () => {
     );
   }
 });
+
+test('adds a storage version only if bucket meta is lost in every tree, and the version stores one', () => {
+  for (const [trees, version, expected] of [
+    [[tree(9, ['meta'])], '3.6', '3.6.0'],
+    [[tree(9, ['meta'])], '3.5', undefined],
+    [[tree(9, ['meta']), tree(8)], '3.6', undefined],
+  ] as const) {
+    const stored = assembleSmallBuckets(trees, { index: 9, version }).rows.get('meta', text('storageVersion'));
+    assert.equal(stored && latin1(stored), expected);
+  }
+});
