@@ -124,7 +124,9 @@ test('lets a compare pass only if it names a lost revision, and its key has no l
 test('repairs a doubtful value from a put that it is a damaged copy of, unless a later put has that value', async () => {
   const whole = 'abcdefgh'.repeat(400);
   const damaged = whole.slice(0, 1024) + '\0'.repeat(1024) + whole.slice(2048);
-  const rows: Array<[RecordOrigin, doubt: 'zero-sector' | undefined, contradicted: string[], puts: string[], string[]]> = [
+  const rows: Array<
+    [RecordOrigin, doubt: 'zero-sector' | undefined, contradicted: string[], puts: string[], string[]]
+  > = [
     [fileOrigin('db'), 'zero-sector', [], [whole], [whole]],
     [fileOrigin('db'), undefined, ['k'], [whole], [whole]],
     [fileOrigin('db'), undefined, ['other'], [whole], []],
@@ -138,7 +140,9 @@ test('repairs a doubtful value from a put that it is a damaged copy of, unless a
     const job = { set, revision: 2, compactRevision: -1, confirmed: [], keepsGaps: true, pacer: new Pacer() };
     const entries = values.map((value, at) => entryOf(put('k', value), at + 3));
     assert.deepEqual(
-      repairValues(new Set(contradicted), await repairHistory(job), entries).map(({ value }) => latin1(keyValue.decode(value).value)),
+      repairValues(new Set(contradicted), await repairHistory(job), entries).map(({ value }) =>
+        latin1(keyValue.decode(value).value),
+      ),
       expected,
       `row ${i}`,
     );

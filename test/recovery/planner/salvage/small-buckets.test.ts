@@ -129,7 +129,10 @@ test('adds a storage version only if bucket meta is lost in every tree, and the 
     [[tree(9, ['meta'])], '3.5', undefined],
     [[tree(9, ['meta']), tree(8)], '3.6', undefined],
   ] as const) {
-    const stored = assembleSmallBuckets(trees, { index: 9, version }).rows.get('meta', text('storageVersion'));
+    const stored = assembleSmallBuckets(trees, { index: 9, version }).rows.get(
+      'meta',
+      text('storageVersion'),
+    );
     assert.equal(stored && latin1(stored), expected);
   }
 });
