@@ -17,6 +17,9 @@ for (const [title, history, expected] of [
   ['two restores and two wipes', 'A5/8 B7/8 A1/0 C9/8 A2/0', ['5 7 1 9 2']],
   ['an id that goes on beside another', 'A5/8 B1/1 A6/8', ['5 6', '1']],
   ['an id that returns after one backup of another, with a failed run', 'A5/8 B1/1 A6/8!', ['5 6', '1']],
+  ['an id that returns after only a failed run of its own', 'A5/8! B1/1 A6/8', ['5 6', '1']],
+  ['a wiped cluster that is restored, and wiped again', 'C9/8 A1/1 B7/8 A2/1', ['9 1 7 2']],
+  ['such a history whose loss only a failed run shows', 'C9/8! A1/1 B7/8 A2/1', ['9 1 2', '7']],
   ['two ids that both return', 'A5/8 B1/1 A2/0 B3/1', ['5 2', '1 3']],
   ['a restore of one of two clusters', 'A5/8 B1/1 A6/8 B2/1 C9/8 B3/1', ['5 6 9', '1 2 3']],
 ] as const)

@@ -21,6 +21,8 @@ test('doubts a newest file that is marked, is named unlike the others, or was co
     ['files of one copy', [file('a.db', 999), file('b.db', 0)], 'suspect'],
     ['a link and its target', [file('a.db', 0), file('latest', 0)], ''],
     ['files of one time and two sizes', [file('a.db', 0, 700), file('b.db', 0)], 'suspect'],
+    ['dated files of one copy', [file('a-20250101.db', 1), file('a-20250102.db', 0)], ''],
+    ['a late copy of an earlier day', [file('a-20250102.db', DAY_MS), file('a-20250101.db', 0)], 'suspect'],
     ['a marked file', [file('a.db', DAY_MS), file('b.db.unchecked', 0)], 'suspect'],
     ['a copy beside a layout', [file('a.db', DAY_MS), ofDay(1), file('copy.db', 0)], 'suspect'],
     [
@@ -43,4 +45,11 @@ test('doubts a newest file that is marked, is named unlike the others, or was co
 test('the newest backups of each series are not among the older ones', () => {
   const files = ['a', 'a', 'a', 'b', 'b', 'b'].map((source, day) => ofDay(day, { source }));
   assert.deepEqual(listOlder(files, 2, NOW_MS), [files[0], files[3]]);
+});
+
+test('a backup from the future is neither the newest, nor a series, nor an older one', () => {
+  const files = [ofDay(1), ofDay(2), ofDay(NOW_MS / DAY_MS + 1, { source: 'ahead' })];
+  const { newest, doubts } = chooseNewest(files, NOW_MS)!;
+  assert.deepEqual([newest, doubts.map(({ kind }) => kind)], [files[1], ['future']]);
+  assert.deepEqual(listOlder(files, 1, NOW_MS), [files[0]]);
 });

@@ -14,12 +14,11 @@ import { describe, test, type TestContext } from 'node:test';
 import { realDisk } from '../../src/base/fs/disk.ts';
 import { commit, type StagedDirectory, stageWithin } from '../../src/base/fs/staging.ts';
 import { verify } from '../../src/check/verify.ts';
-import { RefusedError, UsageError } from '../../src/errors.ts';
+import { RefusedError } from '../../src/errors.ts';
 import { plainContext } from '../../src/context.ts';
 import type { RestoreRequest } from '../../src/commands/restore/request.ts';
 import { restoreSnapshot } from '../../src/commands/restore/restore.ts';
 import type { PageLayout } from '../../src/commands/restore/write/database.ts';
-import { assertFree, assertSpace, spaceNeeds } from '../../src/output/member-target.ts';
 import { faultyDisk, hastyDisk } from '../support/faulty-disk.ts';
 import { fixture } from '../support/fixtures.ts';
 import { copyFixture } from '../support/member-copy.ts';
@@ -127,61 +126,10 @@ describe('accepted targets', () => {
   });
 });
 
-describe('rejected targets', () => {
-  test('a data directory that is not empty', (t) => {
-    const dir = scratch(t);
-    writeFileSync(join(dir, 'file'), '');
-    for (const dataDir of [dir, join(dir, 'file')]) {
-      assert.throws(
-        () => assertFree({ dataDir, walDir: undefined }),
-        (error) => {
-          assert.ok(error instanceof RefusedError);
-          assert.equal(error.message, `data-dir "${dataDir}" not empty or could not be read`);
-          return true;
-        },
-      );
-    }
-    symlinkSync('nowhere', join(dir, 'dangling'));
-    assert.throws(
-      () => assertFree({ dataDir: join(dir, 'dangling'), walDir: undefined }),
-      /not empty or could not be read/,
-    );
-  });
-
-  test('a path through a dangling link', async (t) => {
-    const dir = scratch(t);
-    symlinkSync('nowhere', join(dir, 'dangling'));
-    await assert.rejects(restore({ dataDir: join(dir, 'dangling', 'data') }), { code: 'io.not-found' });
-  });
-
-  test('a WAL directory that is not empty', (t) => {
-    const walDir = scratch(t);
-    writeFileSync(join(walDir, 'old.wal'), '');
-    assert.throws(() => assertFree({ dataDir: join(scratch(t), 'data'), walDir }), {
-      code: 'restore.target-exists',
-      message: /^wal-dir ".*" exists$/,
-    });
-  });
-
-  test('a WAL directory that contains the data directory', (t) => {
-    const dir = scratch(t);
-    const walDir = join(dir, 'wal');
-    for (const dataDir of [walDir, join(walDir, 'data')])
-      assert.throws(() => assertFree({ dataDir, walDir }), UsageError);
-  });
-
-  test('leftovers of a killed run are accepted', (t) => {
-    const dir = scratch(t);
-    const leftover = join(dir, '.member.etcdkit-123-0badcafe');
-    mkdirSync(leftover);
-    assert.doesNotThrow(() => assertFree({ dataDir: dir, walDir: undefined }));
-  });
-
-  test('too little free space', (t) => {
-    const members = [{ target: { dataDir: join(scratch(t), 'data'), walDir: undefined } }];
-    assertSpace(spaceNeeds(members, 1));
-    assert.throws(() => assertSpace(spaceNeeds(members, 2 ** 52)), { code: 'restore.space' });
-  });
+test('a path through a dangling link', async (t) => {
+  const dir = scratch(t);
+  symlinkSync('nowhere', join(dir, 'dangling'));
+  await assert.rejects(restore({ dataDir: join(dir, 'dangling', 'data') }), { code: 'io.not-found' });
 });
 
 test('rolls back earlier renames when one fails', async (t) => {

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
-import { mkdirSync, symlinkSync } from 'node:fs';
+import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { test } from 'node:test';
-import { assertOutside } from '../../src/output/path.ts';
+import { assertAbsentOrEmpty, assertOutside } from '../../src/output/path.ts';
 import { scratch } from '../support/scratch.ts';
 
 for (const part of ['member', 'member/wal', 'member/snap'])
@@ -13,3 +13,12 @@ for (const part of ['member', 'member/wal', 'member/snap'])
     assert.throws(() => assertOutside(join(otherDisk, 'new'), dataDir), { code: 'usage' });
     assertOutside(join(scratch(t), 'new'), dataDir);
   });
+
+test('an empty directory is free, but no file, no link and no directory with an entry', (t) => {
+  const folder = scratch(t);
+  assertAbsentOrEmpty(folder);
+  writeFileSync(join(folder, 'file'), '');
+  symlinkSync(scratch(t), join(folder, 'link'));
+  for (const name of ['', 'file', 'link'])
+    assert.throws(() => assertAbsentOrEmpty(join(folder, name)), { code: 'restore.target-exists' });
+});

@@ -7,7 +7,8 @@ import { plainContext } from '../../src/context.ts';
 import { ToolError } from '../../src/errors.ts';
 import { deliver } from '../../src/output/delivery.ts';
 import { OutputFile } from '../../src/output/file.ts';
-import { lockDatabase } from '../../src/output/rewrite/exclusive.ts';
+import { assertMetricsPath } from '../../src/output/metrics-file.ts';
+import { assertNothingReceived, lockDatabase } from '../../src/output/rewrite/exclusive.ts';
 import { hastyDisk } from '../support/faulty-disk.ts';
 import { DATABASE, Folder } from '../support/promises.ts';
 
@@ -56,4 +57,19 @@ test('keeps the old archive if the new one fails its check', async (t) => {
     [folder.read('out.gz').toString(), folder.list()],
     ['old', ['backup.db', 'data', 'out.gz']],
   );
+});
+
+test('metrics replace no backup, and go into no member', (t) => {
+  const folder = new Folder(t);
+  const [path, metrics] = [folder.path('data'), folder.path('data/etcd.prom')];
+  assert.throws(() => assertMetricsPath(folder.path('backup.db'), []), /only \*\.prom/);
+  assert.throws(() => assertMetricsPath(metrics, [{ path, isFolder: false }]), /inside the input/);
+  assertMetricsPath(metrics, [{ path, isFolder: true }]);
+});
+
+test('a database from the leader counts only if it is ahead', (t) => {
+  const folder = new Folder(t);
+  for (const index of ['10', '20']) folder.write(`snap/${index.padStart(16, '0')}.snap.db`, '');
+  assertNothingReceived(folder.path('snap'), 0x20);
+  assert.throws(() => assertNothingReceived(folder.path('snap'), 0x1f), { code: 'log.start' });
 });

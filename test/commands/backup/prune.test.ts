@@ -90,3 +90,11 @@ test('fails if a backup cannot be removed', async (t) => {
   stub.intercept = ({ method }, response) => method === 'DELETE' && sendError(response, 403, 'AccessDenied');
   await assert.rejects(backupPrune('s3://bucket/', { keep: 1, yes: true }), /0 of 4 backups are removed/);
 });
+
+test('takes the source from the named backup, and removes it after a confirmation', async (t) => {
+  const shared = [7n, 8n, 7n, 8n].map((clusterId, at) => ofDay(at + 2, { clusterId }));
+  const names = [ofDay(1, { source: 'other' }), ...shared];
+  const folder = folderWith(t, names);
+  await backupPrune(folder, { names: [shared[1]!], onConfirm: () => true });
+  assert.deepEqual(readdirSync(folder), names.toSpliced(2, 1));
+});

@@ -43,3 +43,16 @@ test('continues the series of a cluster that has lost its peers or got some, and
   );
   assert.notEqual(choose('b', sole), sole);
 });
+
+test('prefers the series that has had the id of the cluster to a newer one', () => {
+  const server = { endpoint: '127.0.0.1:2379', fallbacks: ['10.0.0.2:2379'] };
+  const [sole, several] = [deriveSource(server, 'a'), deriveSource(server, '')];
+  const names = [
+    backupName({ source: several, clusterId: 7n, timeMs: 0 }),
+    backupName({ source: several, clusterId: 8n, timeMs: 1 }),
+    backupName({ source: sole, clusterId: 9n, timeMs: 2 }),
+  ];
+  const member = { members: [{ id: 1n, name: 'a', clientUrls: [] }], clusterId: 7n };
+  assert.notEqual(sole, several);
+  assert.equal(chooseDefaultSource(server, member, catalog(names.map((path) => ({ path })))), several);
+});

@@ -37,3 +37,22 @@ test('disarms every alarm, and sets no password that is empty or could not be us
   assert.throws(() => change(machine, { password: { user: 'cert', password: '' } }), /has 0 bytes/);
   assert.throws(() => change(machine, { password: { user: 'cert', password: 'new' } }), /without one/);
 });
+
+test('compacts only above the last compaction, and at most at the current revision', () => {
+  const machine = new StateMachine();
+  machine.accept(put('a'), put('a'), put('a'));
+  const compact = (revision: number): number => {
+    change(machine, { compact: revision });
+    return machine.applier.keys.compactRevision;
+  };
+  assert.deepEqual([3, 3, 2, 4].map(compact), [3, 3, 3, 4]);
+  assert.throws(() => compact(5));
+});
+
+test('takes a password of up to 72 bytes, which is all that bcrypt reads', () => {
+  const machine = new StateMachine();
+  machine.accept({ authUserAdd: { name: 'cert', options: { noPassword: true } } });
+  const set = (password: string) => () => change(machine, { password: { user: 'cert', password } });
+  assert.throws(set('é'.repeat(36)), /without one/);
+  assert.throws(set(`${'é'.repeat(36)}a`), /has 73 bytes/);
+});

@@ -5,6 +5,7 @@ import { test } from 'node:test';
 import {
   assertHostFits,
   assertHostReady,
+  assertNotOfOtherMember,
   assertPeersReady,
   assertQuota,
   assertRoomFor,
@@ -151,5 +152,23 @@ test('data is installed only if it has the cluster id, the member id and the row
       await isInstalledBy(unlisted),
     ],
     [true, false, false, false],
+  );
+});
+
+test('ignores only the faults that new data ends, and never force-new-cluster', () => {
+  const facts = readFacts('systemd-bad-flag');
+  const ofData = { ...facts.local[0]!, id: 'stray-entry', level: 'cause' } as const;
+  assertHostReady({ ...facts, local: [ofData] });
+  assert.throws(() => assertHostReady({ ...facts, local: [ofData, ...facts.local] }), /no-such-flag/);
+  const settings = { ...facts.settings, isForced: true };
+  assert.throws(() => assertHostReady({ ...facts, local: [], settings }), /force-new-cluster/);
+});
+
+test('refuses the data of any other member of the restore', async (t) => {
+  const place = { dataDir: await (await SimulatedMember.start(t)).directory() };
+  assertNotOfOtherMember(place, { ...RESTORED, others: [ADDED] });
+  assert.throws(
+    () => assertNotOfOtherMember(place, { ...RESTORED, others: [ADDED, MEMBER] }),
+    /has the data of/,
   );
 });

@@ -54,6 +54,10 @@ test('the settings and a backup of this host name old members, unless the data n
   rmSync(databasePath(host.dataDir));
   assert.equal(await listPeers(1, 4), 'h2,h3');
 
+  await host.setData(await startMember(t, 1));
+  rmSync(walPath(host.dataDir), { recursive: true });
+  assert.equal(await listPeers(1, 4), 'h2,h3');
+
   const founder = await SimulatedMember.start(t, { ...MEMBER, name: 'h1', peerUrls: [peerUrlOf(1)] });
   founder.apply(put('written by a cluster that was founded anew'));
   await host.setData(founder);

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
-import { readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { LocalMember } from '../../../src/commands/member/local-member.ts';
 import { assertOwnReceipt, issueReceipt } from '../../../src/commands/member/own-receipt.ts';
@@ -65,4 +66,20 @@ test('a receipt fits its data after a commit, but not with another state, cluste
     });
   rmSync(walPath(host.dataDir), { recursive: true });
   await assert.rejects(assertOwnReceipt(encodeReceipt(receipt), local, context), /changed since the receipt/);
+});
+
+test('a receipt is not whole if a raft snapshot stands for writes that the WAL lacks', async (t) => {
+  const { member, host, issue } = await setUp(t);
+  member.apply(put('a'), put('b'));
+  await member.sendSnapshot(host.dataDir);
+  const { data, revision } = await issue();
+  assert.deepEqual([data, revision], ['damaged', undefined]);
+});
+
+test('a host whose data is set aside has none, and its earlier receipt still fits', async (t) => {
+  const { host, local, issue } = await setUp(t);
+  const receipt = await issue();
+  renameSync(join(host.dataDir, 'member'), join(host.dataDir, 'member.old-20260101T000000'));
+  assert.equal((await issue()).data, 'none');
+  await assertOwnReceipt(encodeReceipt(receipt), local, context);
 });

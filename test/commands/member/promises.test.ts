@@ -563,6 +563,16 @@ const REPLACEMENTS: ReadonlyArray<[title: string, runs: string[], script: Script
     { edit: ({ peers }) => peers.forEach(({ members }) => members.push(STANDBY)) },
     '0: stop, remove h3, move aside, add voter, start',
   ],
+  [
+    'does not start before every member lists it',
+    [''],
+    {
+      edit({ peers: [, other] }, events) {
+        if (events.includes('add learner')) other!.members = other!.members.filter(({ id }) => id !== 'ad');
+      },
+    },
+    `1: ${ADDED}`,
+  ],
   ['stops nothing if it cannot fetch the data of a voter', [''], { rejected: 'Status' }, '4: '],
   ['stops nothing without the right to change the members', [''], { rejected: 'UserList' }, '1: '],
   ['keeps the data if the old member cannot be removed', [''], { rejected: 'MemberRemove' }, '1: stop'],

@@ -57,3 +57,10 @@ test('a learner gets a vote with its data only if that data is its own, and beyo
   for (const fault of faults)
     assert.equal(plan(fault), 'stop,set-join,remove,move-aside,add,start,promote', String(fault));
 });
+
+test('a learner that has joined is only started, also before it has a name', () => {
+  const stop: Change = ({ facts }) => Object.assign(facts, { isRunning: false, status: undefined });
+  const unstart: Change = ({ entry }) => Object.assign(entry!, { hasStarted: false, name: '' });
+  for (const changes of [[stop], [stop, unstart]])
+    assert.equal(planReplacement(healthyWith(demote, ...changes), {}).join(), 'start,promote');
+});

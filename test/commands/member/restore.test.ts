@@ -5,6 +5,7 @@ import {
   globSync,
   mkdirSync,
   readdirSync,
+  readFileSync,
   renameSync,
   rmSync,
   truncateSync,
@@ -19,7 +20,7 @@ import { runCommand } from '../../support/command.ts';
 import { diagnoseRoot } from '../../support/doctor-facts.ts';
 import { treeOf } from '../../support/member-copy.ts';
 import { scratch } from '../../support/scratch.ts';
-import type { SimulatedMember } from '../../support/simulated-member.ts';
+import { SimulatedMember } from '../../support/simulated-member.ts';
 import { editFacts, readState, stageCluster } from './staged-host.ts';
 import { NUMBERS, peerUrlOf, recordService, StagedHost, startMember } from './three-hosts.ts';
 
@@ -80,6 +81,10 @@ test('writes a backup before it stops etcd, keeps the old data, and prints the j
   const [, kept, ...others] = readdirSync(h1.dataDir).sort();
   assert.deepEqual([treeOf(join(h1.dataDir, kept!)), others], [old, []]);
   assert.doesNotMatch(await listKeys(), /later/);
+  const [record] = globSync(join(h1.root, 'var/lib/etcdkit/replaced/*'));
+  assert.deepEqual(JSON.parse(readFileSync(record!, 'utf8')).replaced, [
+    { clusterId: 'c1', peerUrls: [2, 3].map(peerUrlOf) },
+  ]);
 
   // The record of the unfinished start is still there, because no etcd has run.
   const restored = treeOf(h1.dataDir);
@@ -358,4 +363,23 @@ test('a rescue compares the receipts again with the data after its stop', async 
   const { exitCode, stderr } = await h1.run(`restore ${receipts} --yes`);
   assert.match(stderr, /h3 has later writes/);
   assert.deepEqual([exitCode, events, readdirSync(h1.dataDir)], [4, ['stop'], ['member']]);
+});
+
+test('rescues no cluster that has never had a key', async (t) => {
+  const { m1, h1, assertRefused } = await setUp(t);
+  const database = await (await SimulatedMember.open(t, 1n)).commit();
+  await h1.setData(m1, { database, lastIndex: m1.lastIndex - 1 });
+  await assertRefused('--gone h2 --gone h3', /it has no keys/);
+});
+
+test('a second rescue accepts the data that the first restore has judged, but no later write', async (t) => {
+  const { m3, h1, h3, backup, stopOthers, assertRefused } = await setUp(t);
+  const receipts = await stopOthers();
+  await h1.run(`restore ${backup} ${receipts} --yes`);
+  editFacts(t, (facts) => delete facts.host.stop);
+  const { exitCode, stderr } = await h1.run(`restore ${receipts} --dry-run`);
+  assert.equal(exitCode, 0, stderr);
+  m3.apply(put('since'));
+  await h3.setData(m3);
+  await assertRefused(await stopOthers(), /h3 has data of another history/);
 });

@@ -8,6 +8,7 @@ import { encodeReceipt, type Receipt, tagOfId, tagOfUrl } from '../../../src/com
 import {
   accountFor,
   assertSilent,
+  assertStillStopped,
   describeGivenUp,
   judgeRescue,
   placeReceipt,
@@ -178,4 +179,19 @@ test('the restore of a backup names the most revisions that it gives up, and eac
   assert.match(sentences.join('\n'), /^.* 1 revision that h3 has after 10\n.* all data of h5, which .*$/);
   assert.deepEqual(knownNames, ['h2', 'h3']);
   assert.deepEqual(describeGivenUp([stoppedOf(2)], SOURCE).sentences, []);
+});
+
+test('a host is still stopped only if one of its own URLs refuses the connection', () => {
+  const [first, second] = memberOf(3).peerUrls as [string, string];
+  const check = (refusing: string): void => {
+    const peers = [urlOf(9), first, second].map((url): PeerFacts => ({
+      url,
+      reach: 'silent',
+      members: [],
+      isRefused: url === refusing,
+    }));
+    assertStillStopped([stoppedOf(2), stoppedOf(3)], { ...FACTS, peers });
+  };
+  check(second);
+  assert.throws(() => check(urlOf(9)), /h3 is out of reach/);
 });

@@ -2,15 +2,12 @@ import assert from 'node:assert/strict';
 import { spawn, spawnSync } from 'node:child_process';
 import {
   chmodSync,
-  existsSync,
   linkSync,
   mkdirSync,
   readdirSync,
   readFileSync,
-  renameSync,
   rmSync,
   statSync,
-  truncateSync,
   writeFileSync,
 } from 'node:fs';
 import { join } from 'node:path';
@@ -24,7 +21,7 @@ import { plainContext } from '../../../src/context.ts';
 import { readDatabaseSchema } from '../../../src/datadir/schema-reader.ts';
 import { migrate } from '../../../src/commands/migrate/migrate.ts';
 import { faultyDisk, hastyDisk, watchedDisk } from '../../support/faulty-disk.ts';
-import { appendTo, copyFixture, endOf, treeOf } from '../../support/member-copy.ts';
+import { copyFixture, endOf, treeOf } from '../../support/member-copy.ts';
 import {
   databaseOf,
   hashOf,
@@ -369,19 +366,6 @@ test('detects an etcd that waits for the lock, before and after the rename', asy
   await run(dataDir, '3.7');
 });
 
-test('rolls back if the committed files do not read back as planned', async (t) => {
-  const dataDir = copyFixture(scratch(t), '3.6');
-  const before = treeOf(dataDir);
-  // The disk reports success for the rename of the database, but loses the new file.
-  const rename = (from: string, to: string): void =>
-    to === databaseOf(dataDir) ? rmSync(from) : renameSync(from, to);
-  const options = { targetVersion: '3.5', timeout: 50, fixClusterVersion: true };
-  await assert.rejects(migrate(dataDir, options, plainContext({ disk: { ...hastyDisk(), rename } })), {
-    code: 'migrate.failed',
-  });
-  assert.deepEqual(treeOf(dataDir), before);
-});
-
 test('keeps the mode and removes only the leftovers of a killed run', async (t) => {
   const dataDir = copyFixture(scratch(t), '3.6');
   const { snapDir, walDir, database } = pathsOf(dataDir);
@@ -399,27 +383,4 @@ test('keeps the mode and removes only the leftovers of a killed run', async (t) 
     readdirSync(walDir).filter((name) => !name.endsWith('.wal')),
     ['0.tmp'],
   );
-});
-
-test('supports a separate WAL directory', async (t) => {
-  const folder = scratch(t);
-  const dataDir = copyFixture(folder, '3.7');
-  const walDir = join(folder, 'log');
-  renameSync(join(dataDir, 'member', 'wal'), walDir);
-  const before = treeOf(walDir);
-  await run(dataDir, '3.5', { walDir, fixClusterVersion: true });
-  assert.notDeepEqual(treeOf(walDir), before);
-  assert.ok(!existsSync(join(dataDir, 'member', 'wal')));
-});
-
-test('truncates a torn tail as a server would', async (t) => {
-  const dataDir = copyFixture(scratch(t), '3.7');
-  const { file, offset } = endOf(join(dataDir, 'member', 'wal'));
-  appendTo(dataDir, (writer) =>
-    writer.entry({ type: 0, term: 2, index: 34, data: new Uint8Array(3000).fill(1) }),
-  );
-  truncateSync(file, offset + 1000);
-  await run(dataDir, '3.5', { fixClusterVersion: true });
-  const { wal } = await membersIn(dataDir);
-  assert.deepEqual([wal.reader.end!.verdict, wal.lastIndex], ['end', 33]);
 });

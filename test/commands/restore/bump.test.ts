@@ -356,3 +356,20 @@ describe('a bump from an old data directory', () => {
     assert.equal(await revisionWith('a', { bump: 0, oldDataDir: [dataDir] }), undefined);
   });
 });
+
+test('the revision of the input stands only for its own directory and WAL', async () => {
+  const path = oldDataDir();
+  const own = { path: 'input', revision: 19, isLowerBound: false };
+  const revisionWith = async (directory: BumpInputs['source']['directory']): Promise<number> => {
+    const inputs = inputsOf(19, [path]);
+    const source = { ...inputs.source, directory, readOwnRevision: async () => own };
+    return (await planBump('auto', { ...inputs, source }, plainContext()))!.newRevision;
+  };
+  assert.equal(await revisionWith({ path, walDir: undefined }), 100_000_019);
+  for (const other of [undefined, { path: dirname(path), walDir: undefined }, { path, walDir: 'other' }])
+    assert.ok((await revisionWith(other)) >= 100_000_025);
+});
+
+test('an archive of a member does not show where the cluster ended', async () => {
+  assert.ok((await auto(19, fixture('tail/tail-before-3.6.tar.gz')))!.newRevision > 2 ** 31);
+});

@@ -8,7 +8,8 @@ import { plainContext } from '../../../src/context.ts';
 import type { RestoreRequest } from '../../../src/commands/restore/request.ts';
 import type { RestoreResult } from '../../../src/commands/restore/result.ts';
 import { restoreSnapshot } from '../../../src/commands/restore/restore.ts';
-import { isBehind, listLeftOut } from '../../../src/commands/restore/old-members.ts';
+import { deriveInitialCluster } from '../../../src/commands/restore/cluster.ts';
+import { isBehind, listLeftOut, withoutMembers } from '../../../src/commands/restore/old-members.ts';
 import { filesIn } from '../../check/directories.ts';
 import { MEMBER } from '../../store/database-builder.ts';
 import { hastyDisk } from '../../support/faulty-disk.ts';
@@ -130,4 +131,20 @@ test('leaves out each old member that has run, and of which the new cluster has 
   const old = { path: 'old', members, rows: members, removedMembers: [], lastIndex: 9 };
   const replaced = [1n, 2n].map((memberId) => ({ ...old, memberId }));
   assert.deepEqual(listLeftOut(replaced, [member(9), { peerUrls: ['http://h3:2381'] }]), [member(4)]);
+});
+
+test('compares the members with every old directory, and omits every member that has not started', () => {
+  const members = [1, 2, 3].map((id) => ({
+    ...MEMBER,
+    id: BigInt(id),
+    name: `m${id}`,
+    peerUrls: [`http://h${id}:2380`],
+  }));
+  assert.deepEqual(withoutMembers(members, members.slice(1)), members.slice(0, 1));
+  const same = { path: 'same', members, removedMembers: [], lastIndex: 9 };
+  const old = [same, { ...same, path: 'shrunk', members: members.slice(1) }];
+  assert.throws(
+    () => deriveInitialCluster({ members, confState: undefined }, { target: { allMembers: 'out' } }, old),
+    /shrunk has other members/,
+  );
 });

@@ -9,6 +9,7 @@ import { plainContext } from '../../../src/context.ts';
 import { statusResponse } from '../../../src/format/proto/maintenance-service.ts';
 import { verify } from '../../../src/check/verify.ts';
 import { openInput } from '../../../src/input/input.ts';
+import { assertRoomForCopy } from '../../../src/output/capture/capture.ts';
 import { fetchFromMember } from '../../../src/output/capture/member-backup.ts';
 import { openRunningCopy } from '../../../src/output/capture/running-copy.ts';
 import { buildDatabase, compactedAt, put, sealed } from '../../store/database-builder.ts';
@@ -46,6 +47,10 @@ const STRANGERS: ReadonlyArray<[what: string, database: Parameters<typeof buildD
   ['the same id and a later commit', { ...OWN, txid: 12n }],
   ['the same id and another last write', { ...OWN, records: [put(2, 'a'), put(3, 'c')] }],
   ['the same id and without the last write', { ...OWN, records: [put(2, 'a')] }],
+  [
+    'the same id and a compaction just before the missing write',
+    { ...OWN, records: [put(2, 'a')], buckets: { meta: compactedAt({ scheduled: 2, finished: 2 }) } },
+  ],
 ];
 
 for (const [what, database, id] of STRANGERS)
@@ -57,7 +62,7 @@ for (const [what, database, id] of STRANGERS)
   });
 
 test('takes a backup in which a compaction has dropped the last write', async (t) => {
-  const meta = compactedAt({ scheduled: 4, finished: 4 });
+  const meta = compactedAt({ scheduled: 3, finished: 3 });
   const compacted = buildDatabase({ ...OWN, records: [put(2, 'a')], buckets: { meta } });
   assert.ok((await fetchFrom(t, await serve(t, compacted))).equals(compacted));
 });
@@ -116,4 +121,26 @@ test('the copy of the WAL leaves out the entries that arrive during the copy', N
   using copy = await openRunningCopy(input, { hasDatabase: true });
   const { verdict, facts } = await verify(copy.path);
   assert.deepEqual([verdict, facts.consistentIndex, facts.logLastIndex], ['GOOD', 12, 12]);
+});
+
+test('the copy has every segment, and the raft snapshot at its last entry', NEEDS_LOCKS, async (t) => {
+  const member = await SimulatedMember.start(t);
+  member.apply(...puts(10));
+  const dataDir = await member.directory({ cuts: [5, 12] });
+  await member.sendSnapshot(dataDir);
+  using _ = await lockExclusive(databasePath(dataDir), { timeoutMs: 0 });
+  using input = await openInput(dataDir, {}, plainContext({ disk: UNSYNCED_DISK }));
+  using copy = await openRunningCopy(input, { hasDatabase: true });
+  const listAll = (path: string): string[] =>
+    fs.readdirSync(path, { recursive: true, encoding: 'utf8' }).sort();
+  assert.deepEqual(listAll(copy.path), listAll(join(dataDir, 'member')));
+  const { verdict, facts } = await verify(copy.path);
+  assert.deepEqual([verdict, facts.logLastIndex], ['GOOD', 12]);
+});
+
+test('a copy leaves as much room as it takes', (t) => {
+  limitRoom(t, EXT4_MAGIC, 1000);
+  const check = (sizeBytes: number): void => assertRoomForCopy({ subject: 'it', sizeBytes, file: 'db' }, '.');
+  check(500);
+  assert.throws(() => check(501), { code: 'io.no-space' });
 });

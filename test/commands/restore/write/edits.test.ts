@@ -17,3 +17,13 @@ test('drops an enabled downgrade only for an etcd that would not start with it',
   const state = { ...FACTS.state, downgrade: { isEnabled: true, targetVersion: '3.5.0' } };
   assert.deepEqual([endsDowngrade(state, '3.5'), endsDowngrade(state, '3.6')], [true, false]);
 });
+
+test('drops that downgrade also if the version stays, and lowers a higher cluster version', () => {
+  const downgrade = { isEnabled: true, targetVersion: '3.4.0' };
+  const plan = (state: object) =>
+    planEdits(CLUSTER, { version: '3.5', state } as SnapshotFacts, { target: '3.5', bump: undefined });
+  const { edits } = plan({ clusterVersion: '3.5.0', downgrade });
+  assert.deepEqual([...edits.get('cluster')!.rows!], [['downgrade', undefined]]);
+  assert.equal(plan({ clusterVersion: '3.6.0' }).clusterVersion, '3.5.0');
+  assert.equal(plan({}).edits.has('cluster'), false);
+});
