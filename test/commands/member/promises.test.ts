@@ -567,7 +567,7 @@ const REPLACEMENTS: ReadonlyArray<[title: string, runs: string[], script: Script
     'does not start before every member lists it',
     [''],
     {
-      edit({ peers: [, other] }, events) {
+      edit({ peers: [other] }, events) {
         if (events.includes('add learner')) other!.members = other!.members.filter(({ id }) => id !== 'ad');
       },
     },

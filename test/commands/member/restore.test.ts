@@ -13,7 +13,9 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
-import { encodeReceipt, parseReceipt, tagOfUrl } from '../../../src/commands/member/receipt.ts';
+import { encodeReceipt, parseReceipt, tagOfId, tagOfUrl } from '../../../src/commands/member/receipt.ts';
+import type { DoctorFacts } from '../../../src/host/doctor/facts.ts';
+import { modelOf } from '../../../src/host/doctor/model.ts';
 import { put } from '../../store/apply/state-machine.ts';
 import { sealed } from '../../store/database-builder.ts';
 import { runCommand } from '../../support/command.ts';
@@ -382,4 +384,38 @@ test('a second rescue accepts the data that the first restore has judged, but no
   m3.apply(put('since'));
   await h3.setData(m3);
   await assertRefused(await stopOthers(), /h3 has data of another history/);
+});
+
+test('a rescue does not stop etcd on a host that could not take its result', async (t) => {
+  const { assertRefused } = await setUp(t);
+  let edit: (facts: DoctorFacts) => unknown;
+  editFacts(t, (facts) => edit(facts));
+  const faults: Array<[RegExp, typeof edit]> = [
+    [/force-new-cluster/, ({ settings }) => (settings.isForced = true)],
+    [/ends with its process/, ({ store }) => (store.isUnsaved = true)],
+    [/beside the old data/, ({ host }) => (host.freeBytes = 0)],
+  ];
+  for (const [reason, fault] of faults) {
+    edit = fault;
+    await assertRefused('--gone h2 --gone h3', reason);
+  }
+});
+
+test('a join that has finished does not replace the member again', async (t) => {
+  const state = readState('kubeadm-healthy');
+  const { name } = modelOf(state).members.find(({ id }) => id !== state.store.memberId)!;
+  const events = await stageCluster(t, 'kubeadm-healthy');
+  const host = new StagedHost(t, 1);
+  const joinFrom = async (clusterId: string | undefined): Promise<number> => {
+    const end = { data: 'whole', memberTag: 1, revision: 2, lastWrite: undefined } as const;
+    const receipt = encodeReceipt({
+      ...end,
+      name: 'h1',
+      urlTag: 1,
+      timeMs: 0,
+      clusterTag: tagOfId(clusterId),
+    });
+    return (await host.run(`replace --copy-from ${name} --stopped ${receipt} --timeout=10m --yes`)).exitCode;
+  };
+  assert.deepEqual([await joinFrom('c1'), await joinFrom(state.store.clusterId), events], [0, 4, []]);
 });

@@ -10,6 +10,7 @@ import { statusResponse } from '../../../src/format/proto/maintenance-service.ts
 import { verify } from '../../../src/check/verify.ts';
 import { openInput } from '../../../src/input/input.ts';
 import { assertRoomForCopy } from '../../../src/output/capture/capture.ts';
+import { fetchSnapshot } from '../../../src/output/capture/fetch.ts';
 import { fetchFromMember } from '../../../src/output/capture/member-backup.ts';
 import { openRunningCopy } from '../../../src/output/capture/running-copy.ts';
 import { buildDatabase, compactedAt, put, sealed } from '../../store/database-builder.ts';
@@ -144,3 +145,34 @@ test('a copy leaves as much room as it takes', (t) => {
   check(500);
   assert.throws(() => check(501), { code: 'io.no-space' });
 });
+
+test('a backup that this disk has changed is not kept as the damage of its server', async (t) => {
+  const [folder, endpoint] = [scratch(t), await serve(t, buildDatabase(OWN))];
+  const write: typeof UNSYNCED_DISK.write = (fd, bytes, position) =>
+    UNSYNCED_DISK.write(fd, bytes.length === 32 ? new Uint8Array(32) : bytes, position);
+  const options = { endpoint, dialTimeoutMs: NEVER_MS, output: join(folder, 'backup.db') };
+  await assert.rejects(fetchSnapshot(options, plainContext({ disk: { ...UNSYNCED_DISK, write } })), {
+    code: 'backup.digest',
+  });
+  assert.deepEqual(fs.readdirSync(folder), []);
+});
+
+test(
+  'the copy starts again if the WAL is purged beyond the database, and then fails',
+  NEEDS_LOCKS,
+  async (t) => {
+    const member = await SimulatedMember.start(t);
+    member.apply(...puts(10));
+    const dataDir = await member.directory();
+    member.apply(...puts(10));
+    const purged = await member.directory({ firstIndex: 14 });
+    using _ = await lockExclusive(databasePath(dataDir), { timeoutMs: 0 });
+    const create: typeof UNSYNCED_DISK.create = (path, mode) => {
+      fs.rmSync(walPath(dataDir), { recursive: true });
+      fs.cpSync(walPath(purged), walPath(dataDir), { recursive: true });
+      return UNSYNCED_DISK.create(path, mode);
+    };
+    using input = await openInput(dataDir, {}, plainContext({ disk: { ...UNSYNCED_DISK, create } }));
+    await assert.rejects(openRunningCopy(input, { hasDatabase: true }), { code: 'backup.changing' });
+  },
+);

@@ -148,3 +148,14 @@ test('rejects another member, and a WAL that ends before the database', (t) =>
       message: /the database has applied entry \d+, but the log in .* ends at/,
     });
   }));
+
+test('keeps a snapshot at exactly the last entry of the database', (t) =>
+  beside(t, async (given) => {
+    const { member } = given;
+    await putKeys(member, 'a', 5);
+    await takeSnapshot(member);
+    const database = await databaseOf(given);
+    await putKeys(member, 'b', 5);
+    const { target } = await copy(t, given, { database, memberId: member.identity.memberId });
+    assert.equal((await verify(target)).facts['logLastIndex'], member.log.lastIndex);
+  }));
