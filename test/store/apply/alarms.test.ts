@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { alarmResponse } from '../../../src/format/proto/maintenance-service.ts';
 import { ALARM_ACTION, ALARM_TYPE } from '../../../src/format/proto/rpcpb.ts';
 import { Alarms } from '../../../src/store/apply/alarms.ts';
-import { put, type Request, StateMachine } from './state-machine.ts';
+import { put, remove, type Request, StateMachine } from './state-machine.ts';
 
 const { get, activate, deactivate } = ALARM_ACTION;
 const { none, nospace, corrupt } = ALARM_TYPE;
@@ -46,4 +46,29 @@ test('reports CORRUPT before NOSPACE', () => {
   const state = new StateMachine();
   state.accept(request(activate, nospace), request(activate, corrupt));
   assert.equal(state.ask(put('a')), 'etcdserver: corrupt cluster');
+});
+
+test('NOSPACE refuses only the requests that add data, and CORRUPT refuses deletions too', () => {
+  for (const [alarm, expected] of [
+    [nospace, ['etcdserver: mvcc: database space exceeded', undefined]],
+    [corrupt, ['etcdserver: corrupt cluster', 'etcdserver: corrupt cluster']],
+  ] as const) {
+    const state = new StateMachine();
+    state.accept(request(activate, alarm));
+    assert.deepEqual([state.ask(put('a')), state.ask(remove('a'))], expected);
+  }
+});
+
+test('remembers the type that was raised last, until the last alarm of a type is cleared', () => {
+  const alarms = new Alarms(new StateMachine().backend);
+  for (const [action, alarm, memberId, expected] of [
+    [activate, nospace, 1n, nospace],
+    [activate, corrupt, 1n, corrupt],
+    [activate, nospace, 2n, corrupt],
+    [deactivate, nospace, 1n, corrupt],
+    [deactivate, nospace, 2n, none],
+  ] as const) {
+    alarms.apply({ action, alarm, memberId });
+    assert.equal(alarms.lastRaised, expected);
+  }
 });

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { lease } from '../../../src/format/proto/leasepb.ts';
+import { isSameTtl } from '../../../src/store/apply/leases.ts';
 import { grant, put, StateMachine } from './state-machine.ts';
 
 const leasesOf = (state: StateMachine): object[] =>
@@ -64,4 +65,15 @@ test('lists leases and calls the callbacks on changes', () => {
   state.accept({ leaseRevoke: { id: 9n } });
   assert.notEqual(state.ask({ leaseRevoke: { id: 9n } }), undefined);
   assert.deepEqual(told, ['grant -5 60', 'grant 9 2', 'grant 2 60', 'checkpoint 9 1', 'revoke 9 false']);
+});
+
+test('grants the highest TTL', () => {
+  assert.equal(new StateMachine().ask(grant(6n, 9_000_000_000n)), undefined);
+});
+
+test('two TTLs can be of one grant only if they are equal, or both can be the minimum of a member', () => {
+  assert.deepEqual(
+    [isSameTtl(600, 600), isSameTtl(2, 75), isSameTtl(2, 76), isSameTtl(76, 75)],
+    [true, true, false, false],
+  );
 });

@@ -1,12 +1,14 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import {
+  detectSchema,
   editsOf,
   mergeEdits,
   planMigration,
   schemaEdits,
   storageVersionEdits,
 } from '../../../src/store/schema/migrate.ts';
+import type { SchemaState } from '../../../src/store/schema/state.ts';
 import { compareMinor, formatFull, parseVersion } from '../../../src/store/versions.ts';
 
 const minor = (text: string): { major: number; minor: number } => parseVersion(text)!;
@@ -71,4 +73,10 @@ test('merges edits so that later ones win and a cleared bucket stays cleared', (
   const meta = mergeEdits(first, second, third).get('meta')!;
   assert.equal(meta.clear, true);
   assert.deepEqual([...meta.rows!.keys()], ['b', 'storageVersion']);
+});
+
+test('takes a database without a storage version for 3.5 only if it has a term', () => {
+  assert.deepEqual(detectSchema({ term: 1 } as SchemaState, 'db'), { major: 3, minor: 5 });
+  for (const term of [0, undefined])
+    assert.throws(() => detectSchema({ term } as SchemaState, 'db'), { code: 'migrate.unsupported' });
 });
