@@ -375,15 +375,15 @@ test('rescues no cluster that has never had a key', async (t) => {
 });
 
 test('a second rescue accepts the data that the first restore has judged, but no later write', async (t) => {
-  const { m3, h1, h3, backup, stopOthers, assertRefused } = await setUp(t);
-  const receipts = await stopOthers();
-  await h1.run(`restore ${backup} ${receipts} --yes`);
+  const { m3, h1, h3, backup, assertRefused } = await setUp(t);
+  const receipts = `--stopped ${await h3.stop()}`;
+  await h1.run(`restore ${backup} ${receipts} --gone h2 --yes`);
   editFacts(t, (facts) => delete facts.host.stop);
   const { exitCode, stderr } = await h1.run(`restore ${receipts} --dry-run`);
   assert.equal(exitCode, 0, stderr);
   m3.apply(put('since'));
   await h3.setData(m3);
-  await assertRefused(await stopOthers(), /h3 has data of another history/);
+  await assertRefused(`--stopped ${await h3.stop()}`, /h3 has data of another history/);
 });
 
 test('a rescue does not stop etcd on a host that could not take its result', async (t) => {
