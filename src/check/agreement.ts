@@ -11,12 +11,9 @@
  *
  * A reader names what it shows. Step 4 then looks only at those keys, and a reader without keys skips the steps 2 to 4.
  */
-import type { Source } from '../base/fs/source.ts';
 import { CorruptError, type Finding, RefusedError, type ToolError, throwDamage } from '../errors.ts';
 import { formatId } from '../format/ids.ts';
 import { type AlarmMember } from '../format/proto/rpcpb.ts';
-import type { BackendView } from '../store/backend/backend.ts';
-import { BoltView } from '../store/backend/bolt-view.ts';
 import { Overlay } from '../store/backend/overlay.ts';
 import { findNewestRevision } from '../store/mvcc/newest-revision.ts';
 import { MvccStore } from '../store/mvcc/store.ts';
@@ -130,11 +127,4 @@ export function foreignWal({ file, wal }: Pick<Subject, 'file' | 'wal'>): ToolEr
     `the WAL belongs to member ${formatId(nodeId)} of cluster ${formatId(clusterId)}, which the database does not list`,
     { where: { file }, hint: 'use the WAL of this member; --ignore-cluster-id overrides this check' },
   );
-}
-
-const CACHE_BYTES = 1 << 20;
-
-/** Returns a view of a bbolt file with a small cache, since the comparison reads most pages only once. */
-export function viewForComparison(source: Source): BackendView {
-  return new BoltView(source, { cacheBytes: CACHE_BYTES });
 }

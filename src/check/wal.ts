@@ -29,7 +29,9 @@ import { endsInFullSegment, missingCommitted, readWal } from '../datadir/wal-rea
 import type { WalScan } from '../datadir/wal-scan.ts';
 import { type SchemaState, schemaTraitsOf } from '../store/schema/state.ts';
 import { checkPosition, isForeignWal } from './agreement/position.ts';
+import { viewForComparison } from './agreement/subject.ts';
 import { isCanonical } from './canonical.ts';
+import type { ConcurrentWal } from './concurrent-wal.ts';
 import type { HistoryCheck } from './history.ts';
 import type { Facts } from './report.ts';
 import { olderVersionFinding } from './schema.ts';
@@ -37,6 +39,8 @@ import { judgeStart, noStart, type StartOutcome } from './start.ts';
 
 export interface WalCheckOptions {
   input: WalPaths;
+  /** A scan of the WAL that has already begun. */
+  begunScan?: ConcurrentWal | undefined;
   state: SchemaState | undefined;
   sink: FindingSink;
   bytes: ByteLine[];
@@ -50,7 +54,7 @@ export interface WalCheckOptions {
 
 /** Checks the WAL and the raft snapshots. The outcome lists no starts if there is no WAL. */
 export async function checkWal(options: WalCheckOptions): Promise<StartOutcome> {
-  const { input, state, sink, bytes, facts } = options;
+  const { input, begunScan, state, sink, bytes, facts, pacer } = options;
   const { walDir } = input;
   const found = (code: ErrorCode, severity: Severity, message: string, file = walDir, hint?: string): void =>
     sink({ code, severity, where: { file }, message, ...(hint ? { hint } : {}) });
@@ -77,7 +81,8 @@ export async function checkWal(options: WalCheckOptions): Promise<StartOutcome> 
     );
     return { starts: [] };
   }
-  const { wal, findings, isDamaged } = await readWal(segments, 'check', options.pacer);
+  const { wal, findings, isDamaged } = await (begunScan?.read(segments, pacer) ??
+    readWal(segments, 'check', pacer));
   const newer = newerVersionFinding(undefined, wal, walDir);
   if (newer) {
     sink(newer);
@@ -203,7 +208,7 @@ async function compareDatabase(wal: EffectiveWal, options: WalCheckOptions): Pro
     options.sink(finding);
   };
   // Loaded on demand: the check of a backup does not need the code that applies entries.
-  const { checkAgreement, viewForComparison } = await import('./agreement.ts');
+  const { checkAgreement } = await import('./agreement.ts');
   const rows = viewForComparison(source);
   const comparison = await checkAgreement({ file: source.name, rows, history, schema, wal, sink, pacer });
   if (comparison) {

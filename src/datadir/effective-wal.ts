@@ -25,6 +25,7 @@ import { SegmentReader } from '../format/wal/segment.ts';
 import type { CommittedEntry } from '../store/apply/applier.ts';
 import { changedWhileRead } from '../store/database.ts';
 import { ClusterLog } from './cluster-log.ts';
+import { OutdatedUsers } from './outdated-users.ts';
 import { RESTORE_TERM } from './start.ts';
 
 /** An entry and the position of its record. `data` is valid until the next entry is read. */
@@ -73,6 +74,14 @@ interface Run {
   term: number;
   /** Whether all entries are puts, deletes or transactions. */
   hasOnlyKeys: boolean;
+}
+
+/** A scanned WAL in a form that a worker can send. The objects in `fields` arrive without their methods. */
+export interface PlainWal {
+  fields: Pick<EffectiveWal, 'reader' | 'cluster'>;
+  runs: Run[];
+  runsCommit: number;
+  receivedIndex: number;
 }
 
 const RUN_BYTES = 256 << 10;
@@ -157,6 +166,26 @@ export class EffectiveWal {
     }
     wal.#confirmByIndexes();
     return wal;
+  }
+
+  /** Returns undefined if the WAL has a gap, or if damage has caused a search. */
+  toPlain(): PlainWal | undefined {
+    if (this.#earlier.length > 0 || this.reader.searches.length > 0) return undefined;
+    const fields = Object.assign({}, this, { segments: undefined });
+    return { fields, runs: this.#runs, runsCommit: this.#runsCommit, receivedIndex: this.#receivedIndex };
+  }
+
+  /** Reverses {@link toPlain}. */
+  static fromPlain(segments: readonly Segment[], plain: PlainWal): EffectiveWal {
+    const { fields } = plain;
+    const wal = new EffectiveWal(segments, {});
+    const reader = Object.assign(wal.reader, fields.reader);
+    const outdatedUsers = Object.assign(new OutdatedUsers(), fields.cluster.outdatedUsers);
+    const cluster = Object.assign(wal.cluster, fields.cluster, { outdatedUsers });
+    wal.#runs = plain.runs;
+    wal.#runsCommit = plain.runsCommit;
+    wal.#receivedIndex = plain.receivedIndex;
+    return Object.assign(wal, fields, { segments, reader, cluster });
   }
 
   /**

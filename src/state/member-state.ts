@@ -1,10 +1,16 @@
 /** The state of a stopped member, as the planner of `recover` chooses it and its audit judges it. Nothing is written. */
+import { isDeepStrictEqual } from 'node:util';
+import { entrySize } from '../base/fs/directory.ts';
 import type { Source } from '../base/fs/source.ts';
 import type { Pacer } from '../base/work/pacer.ts';
+import { once } from '../base/work/once.ts';
+import { isWorthWorker } from '../base/work/worker-job.ts';
+import { ConcurrentWal } from '../check/concurrent-wal.ts';
 import { ZeroSuspects } from '../check/zeroed-values.ts';
 import { CorruptError, type Finding, findingOf, ignoreDataError } from '../errors.ts';
 import { BoltFile } from '../format/bolt/file.ts';
 import { ALARM_TYPE } from '../format/proto/rpcpb.ts';
+import { listSegments, type Segment } from '../format/wal/reader.ts';
 import type { OpenedInput } from '../input/input.ts';
 import { detectDataVersion } from '../datadir/data-version.ts';
 import type { EffectiveWal, WalEntry } from '../datadir/effective-wal.ts';
@@ -21,7 +27,8 @@ import { NO_KEYS } from '../check/agreement/subject.ts';
 import { narrowView, type ShownPart } from '../recovery/evidence/shown-records.ts';
 import type { BackendView } from '../store/backend/backend.ts';
 import { BASE_NAMES } from '../recovery/evidence/claim.ts';
-import { InputFacts } from '../recovery/evidence/facts.ts';
+import { InputFacts, type WalFacts } from '../recovery/evidence/facts.ts';
+import { hashSpans } from '../recovery/evidence/hashed-puts.ts';
 import { RecoveryInputs } from '../recovery/planner/inputs/inputs.ts';
 import { planRecovery, type RecoveryOptions, type RecoveryPlan } from '../recovery/planner/plan.ts';
 
@@ -58,6 +65,38 @@ export interface MemberPlan extends Omit<MemberRows, 'judgement'>, Disposable {
 }
 
 export type JudgedMember = MemberPlan & MemberRows;
+
+/** The facts of one member, whose database is walked while another core scans its WAL. */
+class MemberFacts extends InputFacts {
+  readonly #files: OpenedInput['walFiles'];
+  readonly #segmentPaths: string[];
+  #wal: Promise<WalFacts> | undefined;
+
+  constructor({ walFiles }: OpenedInput, pacer: Pacer, shown: ShownPart | undefined) {
+    super(pacer, shown);
+    this.#files = walFiles;
+    this.#segmentPaths = listSegments(walFiles.walDir).segments.map(({ path }) => path);
+  }
+
+  override wal(segments: readonly Segment[]): Promise<Readonly<WalFacts>> {
+    const { database } = this.#files;
+    const isOwn = isDeepStrictEqual(
+      segments.map(({ path }) => path),
+      this.#segmentPaths,
+    );
+    if (database === undefined || !isOwn || !isWorthWorker(entrySize(database))) return super.wal(segments);
+    return (this.#wal ??= this.#scanDuringWalk(segments, database));
+  }
+
+  async #scanDuringWalk(segments: readonly Segment[], database: string): Promise<WalFacts> {
+    const { file, live } = this.database(database);
+    using scan = new ConcurrentWal(file, { walDir: this.#files.walDir, policy: 'salvage' });
+    // The facts keep the outcome of the walk, so a failure is thrown where the planner needs them.
+    await live.locate().catch(() => {});
+    const reading = await scan.read(segments, this.pacer);
+    return { ...reading, hashSpans: once(() => hashSpans(reading.wal, this.pacer)) };
+  }
+}
 
 /** Plans and audits the state of a member; the caller disposes of it. Throws like {@link planMember}. */
 export async function judgeMember(
@@ -117,7 +156,7 @@ export async function planMember(
 ): Promise<MemberPlan> {
   const { walDir } = member.walFiles;
   requireSegments(walDir);
-  const facts = new InputFacts(pacer, shown);
+  const facts = shown === NO_KEYS ? new InputFacts(pacer, shown) : new MemberFacts(member, pacer, shown);
   let files: RecoveryInputs | undefined;
   try {
     const read = await RecoveryInputs.read([member], facts);

@@ -11,6 +11,7 @@ import { BoltFile } from '../../src/format/bolt/file.ts';
 import { encodeIndex } from '../../src/store/schema/rows.ts';
 import { grant } from '../store/apply/state-machine.ts';
 import { runCommand } from '../support/command.ts';
+import { useOneCore } from '../support/cores.ts';
 import { NEEDS_LOCKS } from '../support/needs.ts';
 import { scratch } from '../support/scratch.ts';
 import { databasePath, type Scope, SimulatedMember, walPath } from '../support/simulated-member.ts';
@@ -105,6 +106,8 @@ describe('the bytes that a command reads', NEEDS_LOCKS, () => {
       const known = { ...paths, OUT: join(scratch(t), 'out') } as Record<string, string>;
       const words = command.split(' ').map((word) => known[word] ?? word);
       const dataDirs = words.filter((word) => word.includes('/data-'));
+      // The reads of a worker could not be counted.
+      using _ = useOneCore();
       const reads = t.mock.method(FileSource.prototype, 'readInto');
       const { exitCode: code, stderr } = await runCommand(words);
       assert.equal(code, exitCode, stderr);

@@ -50,7 +50,7 @@ export function recordBefore(key: Uint8Array, request: RequestOp, state: LaterSt
     compareBytes(compare.key, key) === 0 &&
     holdsFor(compare, record);
   const { compare: compares = [], failure = [] } = request.requestTxn ?? {};
-  return compares.some(namesRevision) && !failure.flatMap(flatten).some(isPut) ? record : undefined;
+  return compares.some(namesRevision) && !failure.some((op) => flatten(op).some(isPut)) ? record : undefined;
 }
 
 function succeeds({ requestPut: put, requestRange: range }: RequestOp, state: LaterState): boolean {

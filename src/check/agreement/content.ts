@@ -1,7 +1,14 @@
 /** Compares key, value and lease of every revision above the last compaction with the entry that wrote it. */
+import { isDeepStrictEqual } from 'node:util';
 import { compareBytes, latin1, showBytes } from '../../base/bytes/order.ts';
+import type { Source } from '../../base/fs/source.ts';
 import { plural } from '../../base/text/humanize.ts';
-import type { ErrorCode } from '../../errors.ts';
+import { Pacer } from '../../base/work/pacer.ts';
+import type { ErrorCode, Finding } from '../../errors.ts';
+import { type Meta, readMetas } from '../../format/bolt/meta.ts';
+import type { EffectiveWal } from '../../datadir/effective-wal.ts';
+import { schemaOfView } from '../../datadir/schema-reader.ts';
+import { BoltView } from '../../store/backend/bolt-view.ts';
 import { Overlay } from '../../store/backend/overlay.ts';
 import { findNewestRevision } from '../../store/mvcc/newest-revision.ts';
 import { eachRecord } from '../../store/mvcc/records.ts';
@@ -18,7 +25,7 @@ import { KeptParts } from './kept-parts.ts';
 import { checkLastWrite, type Description, lostWrite } from './last-write.ts';
 import { createAccessJudge } from './restrictions.ts';
 import { toStoredChange, keyOfChange, RevisionReader } from './revisions.ts';
-import type { Subject } from './subject.ts';
+import { type AbsentWrite, type Subject, viewForComparison } from './subject.ts';
 import { findUnreachedWrite } from './unreached-write.ts';
 import { differingPart, firstWrittenKey, flatten, decodeV3Request, toWriteOp } from './writes.ts';
 
@@ -30,6 +37,17 @@ export interface Coverage {
   comparedCount: number;
 }
 
+/** The outcome of a comparison without findings. A worker can send it. */
+export interface ConfirmedContent {
+  /** Identifies the rows that were compared. */
+  tree: { file: string; meta: Meta };
+  coverage: Coverage;
+  absentWrites: AbsentWrite[];
+}
+
+/** The comparison that a worker has made along with the scan of a WAL. */
+export const CONFIRMED_CONTENT = new WeakMap<EffectiveWal, ConfirmedContent>();
+
 const EMPTY_STORE_REVISION = 1;
 const AHEAD_HINT =
   'possible causes: a copy of a running member, an old WAL left in place after a restore, or a crash of etcd 3.5.0 to 3.5.5';
@@ -39,6 +57,12 @@ const AHEAD_HINT =
  * `CorruptError` for a record or entry that does not decode.
  */
 export async function compareContent(subject: Subject, input: AlignmentInput): Promise<Coverage> {
+  const { rows } = subject;
+  const confirmed = CONFIRMED_CONTENT.get(subject.wal);
+  if (confirmed && rows instanceof BoltView && isDeepStrictEqual(identifyTree(rows.source), confirmed.tree)) {
+    for (const write of confirmed.absentWrites) subject.onAbsentWrite?.(write);
+    return confirmed.coverage;
+  }
   const kept = new KeptParts();
   const atIndex = await align(input, (op) => kept.add(op));
   const ahead = await alignAhead(input, atIndex);
@@ -58,6 +82,31 @@ export async function compareContent(subject: Subject, input: AlignmentInput): P
   const loggedAfter = input.isComplete ? best.low : Math.min(best.high, best.distinctRevision ?? Infinity);
   if (findings.length === 0) await kept.check(subject, input, loggedAfter);
   return { revisionCount: input.revision - input.floor, comparedCount: input.revision - best.low };
+}
+
+/** Runs {@link compareContent} on the live tree of a file. Returns undefined if there is any finding. */
+export async function confirmContent(
+  source: Source,
+  wal: EffectiveWal,
+): Promise<ConfirmedContent | undefined> {
+  const findings: Finding[] = [];
+  const absentWrites: AbsentWrite[] = [];
+  const rows = viewForComparison(source);
+  const subject: Subject = {
+    file: source.name,
+    rows,
+    schema: schemaOfView(rows, source.name),
+    wal,
+    sink: (finding) => findings.push(finding),
+    onAbsentWrite: (write) => absentWrites.push(write),
+    pacer: new Pacer(),
+  };
+  const coverage = await compareContent(subject, await readAlignmentInput(subject));
+  return findings.length === 0 ? { tree: identifyTree(source), coverage, absentWrites } : undefined;
+}
+
+function identifyTree(source: Source): ConfirmedContent['tree'] {
+  return { file: source.name, meta: readMetas(source).live };
 }
 
 /** Returns the ranges of revisions and entries to compare. */

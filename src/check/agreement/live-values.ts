@@ -131,6 +131,7 @@ async function compareKeys(
   const { wal, pacer } = subject;
   const values = new LiveValues(subject, input);
   await values.load(comparedAbove);
+  if (values.isSettled()) return [];
   const upTo = Math.min(input.floorIndex, input.entries.upTo);
   for (const entry of wal.entries({ after: input.entries.after, upTo }, 'backward')) {
     values.compare(decodeV3Request(entry), entry.index);
@@ -153,6 +154,10 @@ class LiveValues {
   readonly #shown: ShownRecords | undefined;
   readonly #keys = new KeyTable(RECORD_WORDS);
   readonly #record = new RecordView();
+  /** The record that was read last, which `#record` has decoded. The rules for one entry ask for it several times. */
+  #last: { revision: number; sub: number; change: StoredChange } | undefined;
+  /** The leases that were found in the database. */
+  readonly #leases = new Set<bigint>();
   readonly #missing: MissingKeys;
   /** A revision above which every write is certainly in the WAL. */
   #coveredAbove: number;
@@ -187,7 +192,7 @@ class LiveValues {
       keys.words[keys.at + FLAGS] = isPending(record) ? PENDING : 0;
       keys.words[keys.at + SUB] = record.sub;
       keys.floats[(keys.at >>> 1) + MAIN] = record.main;
-      if (!isPending(record) || !record.hasLease || rows.get('lease', leaseKey(record.lease))) return;
+      if (!isPending(record) || !record.hasLease || this.#hasLease(record.lease)) return;
       this.#set(ORPHANED);
       this.#missingLeases.set(record.lease, 0);
     };
@@ -205,6 +210,13 @@ class LiveValues {
       this.#missing.add(value, keyStart, keyEnd);
       if (keys.find(value, keyStart, keyEnd, isPending(record))) store(record);
     });
+  }
+
+  /** Returns whether a single key is shown, which is neither missing nor live in a revision that was not compared. */
+  isSettled(): boolean {
+    if (!this.#shown || this.#shown.rowKeys.length === 0 || !isSingleKey(this.#shown.range)) return false;
+    const key = this.#shown.range.from!;
+    return !this.#keys.find(key, 0, key.length, false) || !this.#has(PENDING);
   }
 
   /** Compares the puts of an entry. Pass the entries from the newest to the oldest. */
@@ -251,9 +263,13 @@ class LiveValues {
     return {
       findRecord: (key) =>
         this.#keys.find(key, 0, key.length, false) && this.#isUndecided() ? this.#change().bytes : undefined,
-      hasLease: (id) =>
-        this.#subject.rows.get('lease', leaseKey(id)) !== undefined && this.#findLastGrant(id) < index,
+      hasLease: (id) => this.#hasLease(id) && this.#findLastGrant(id) < index,
     };
+  }
+
+  #hasLease(id: bigint): boolean {
+    if (!this.#leases.has(id) && this.#subject.rows.get('lease', leaseKey(id))) this.#leases.add(id);
+    return this.#leases.has(id);
   }
 
   #findLastGrant(id: bigint): number {
@@ -349,11 +365,9 @@ class LiveValues {
   #noteResemblance(put: PutRequest, op: RequestOp, change: StoredChange): void {
     const fits = (lease: bigint): boolean => fitsRecord({ put, op }, this.#record, lease);
     if (differingPart(put, change) === 'lease') {
-      const exists = (lease: bigint): boolean =>
-        this.#subject.rows.get('lease', leaseKey(lease)) !== undefined;
       const isFlipped =
-        exists(put.lease) && damageBetween(leaseKey(put.lease), leaseKey(change.lease)) === 'bit';
-      if (change.lease !== 0n && (!exists(change.lease) || (isFlipped && fits(put.lease))))
+        this.#hasLease(put.lease) && damageBetween(leaseKey(put.lease), leaseKey(change.lease)) === 'bit';
+      if (change.lease !== 0n && (!this.#hasLease(change.lease) || (isFlipped && fits(put.lease))))
         this.#set(ALTERED);
       return;
     }
@@ -433,11 +447,19 @@ class LiveValues {
 
   /** Reads the record of the current key. */
   #change(): StoredChange {
-    const revision = encodeRevision(this.#revision, this.#keys.words[this.#keys.at + SUB]!);
-    const bytes = this.#subject.rows.get('key', revision)!;
+    const revision = this.#revision;
+    const sub = this.#keys.words[this.#keys.at + SUB]!;
+    if (this.#last?.revision === revision && this.#last.sub === sub) return this.#last.change;
+    const bytes = this.#subject.rows.get('key', encodeRevision(revision, sub), 'once')!;
     this.#record.decodeValue(bytes, 0, bytes.length);
-    return toStoredChange(this.#record, bytes);
+    this.#last = { revision, sub, change: toStoredChange(this.#record, bytes) };
+    return this.#last.change;
   }
+}
+
+function isSingleKey({ from, to }: ScanRange): boolean {
+  if (!from?.length || !to) return false;
+  return compareBytes(to, scanOf({ key: from, rangeEnd: new Uint8Array() }).to!) === 0;
 }
 
 /** Returns whether an operation names a key of the range, or deletes any range. */

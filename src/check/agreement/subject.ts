@@ -1,8 +1,10 @@
 /** The input that all parts of the comparison share. */
+import type { Source } from '../../base/fs/source.ts';
 import type { Pacer } from '../../base/work/pacer.ts';
 import type { FindingSink } from '../../errors.ts';
 import type { EffectiveWal } from '../../datadir/effective-wal.ts';
 import type { BackendView, ScanRange } from '../../store/backend/backend.ts';
+import { BoltView } from '../../store/backend/bolt-view.ts';
 import type { SchemaState } from '../../store/schema/state.ts';
 import type { NewestByKey } from '../history.ts';
 
@@ -40,4 +42,12 @@ export interface AbsentWrite {
   key: string;
   /** Whether only an alarm or authentication can explain the absence. Otherwise a compare may have failed. */
   needsRefusal: boolean;
+}
+
+/** Enough for the branch pages of a gigabyte. */
+const CACHE_BYTES = 12 << 20;
+
+/** Returns a view of a bbolt file with a small cache, since the comparison reads most pages only once. */
+export function viewForComparison(source: Source): BackendView {
+  return new BoltView(source, { cacheBytes: CACHE_BYTES });
 }

@@ -14,6 +14,7 @@ import {
   type InternalRaftRequest,
   type PutRequest,
   type RequestOp,
+  type TxnRequest,
 } from '../../format/proto/rpcpb.ts';
 import { SECTOR_SIZE } from '../../format/wal/layout.ts';
 import { quickRequest } from '../../format/wal/quick-request.ts';
@@ -96,8 +97,18 @@ export function countPossibleRevisions(entries: Iterable<WalEntry>): number {
 /** Returns the puts, deletes and reads in all branches of an operation. */
 export function flatten(op: RequestOp): RequestOp[] {
   if (!op.requestTxn) return [op];
-  const ops = op.requestTxn.success.concat(op.requestTxn.failure);
-  return ops.some(({ requestTxn }) => requestTxn) ? ops.flatMap(flatten) : ops;
+  const ops: RequestOp[] = [];
+  addBranches(op.requestTxn, ops);
+  return ops;
+}
+
+/** Most rules flatten every entry, and `concat` takes several times as long as these loops. */
+function addBranches({ success, failure }: TxnRequest, ops: RequestOp[]): void {
+  for (let i = 0; i < success.length + failure.length; i++) {
+    const op = i < success.length ? success[i]! : failure[i - success.length]!;
+    if (op.requestTxn) addBranches(op.requestTxn, ops);
+    else ops.push(op);
+  }
 }
 
 /** Returns the first key that an operation can write, for messages. */
@@ -268,9 +279,10 @@ export function excludesRecord({ put, op }: EnclosedPut, record: RecordRevisions
   const deletesKey = ({ requestDeleteRange: range }: RequestOp): boolean =>
     range !== undefined && isInRange(put.key, scanOf(range));
   // The transaction may delete the key before it puts it.
-  if (op.requestTxn?.success.flatMap(flatten).some(deletesKey)) return false;
+  if (op.requestTxn?.success.some((inner) => flatten(inner).some(deletesKey))) return false;
   const isNew = record.version === 1;
-  return requiredCompares({ put, op }).some(({ key, rangeEnd, target, result, ...expected }) => {
+  return requiredCompares({ put, op }).some((expected) => {
+    const { key, rangeEnd, target, result } = expected;
     if (result !== COMPARE_RESULT.equal || rangeEnd.length > 0 || compareBytes(key, put.key) !== 0)
       return false;
     if (target === COMPARE_TARGET.version) return Number(expected.version ?? 0n) !== record.version - 1;
