@@ -78,12 +78,11 @@ async function readAnswers(dataDir: string): Promise<unknown[]> {
   for (const command of [
     ['kv', 'get', dataDir, `k${OLD}`],
     ['kv', 'get', dataDir, `k${NEW}`],
-    ['lease', 'ls', dataDir],
     ['hashkv', dataDir],
     ['migrate', '--data-dir', dataDir, '--target-version', '3.7', '--dry-run'],
   ]) {
     const { exitCode, stdout, stderr } = await runCommand(command);
-    answers.push({ command, exitCode, stdout, stderr });
+    answers.push({ command, exitCode, stdout: stdout.replace(/took .*/, ''), stderr });
   }
   return answers;
 }

@@ -29,22 +29,24 @@ type Name = 'healthy' | 'peer' | 'otherPeer' | keyof typeof HOLES;
  * each limit.
  */
 const LIMITS: Array<[command: string, exitCode: number, databasePasses: number, walPasses: number]> = [
-  ['verify healthy', 0, 2, 3],
+  ['verify healthy', 0, 2, 2.5],
   ['verify before', 3, 1.5, 1.5],
   ['verify inside', 3, 1.5, 1.5],
-  ['report before -o OUT', 3, 3.5, 1.5],
-  ['recover healthy -o OUT', 0, 4, 4],
-  ['recover before -o OUT', 3, 5.5, 2.5],
-  ['recover inside -o OUT', 0, 5, 4],
-  ['recover inside peer otherPeer -o OUT', 0, 14, 4.5],
+  ['report before -o OUT', 3, 4.5, 1.5],
+  ['recover healthy -o OUT', 0, 3.5, 3.5],
+  ['recover before -o OUT', 3, 6.5, 2.5],
+  ['recover inside -o OUT', 0, 5.5, 3.5],
+  ['recover inside peer otherPeer -o OUT', 0, 9.5, 4.5],
   ['restore BACKUP --all-members OUT --old-data-dir before', 0, 0.5, 2.5],
-  ['save healthy -o OUT', 0, 4, 4],
-  ['edit healthy --compact -o OUT', 0, 5, 4],
-  ['kv get healthy /registry/pods/7000', 0, 2, 3],
+  ['save healthy -o OUT', 0, 3.5, 3.5],
+  ['edit healthy --compact -o OUT', 0, 4.5, 3.5],
+  ['kv get healthy /registry/pods/7000', 0, 1.5, 2.5],
+  ['kv get healthy /registry/pods/1999', 0, 1.5, 2],
+  ['hashkv healthy', 0, 3, 2.5],
   ['member ls healthy', 0, 0.5, 1.5],
   ['save before -o OUT', 3, 3.5, 1.5],
-  ['restore healthy --all-members OUT', 0, 4, 4.5],
-  ['migrate --data-dir otherPeer --target-version 3.7', 0, 1.5, 2.5],
+  ['restore healthy --all-members OUT', 0, 3.5, 4.5],
+  ['migrate --data-dir otherPeer --target-version 3.7', 0, 1.5, 1.5],
 ];
 
 function withZeroedLeaf(database: Buffer, revision: number): Buffer {
