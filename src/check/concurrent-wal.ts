@@ -13,7 +13,7 @@ import type { Segment } from '../format/wal/reader.ts';
 import { readMemberFingerprint } from '../datadir/fingerprint.ts';
 import type { WalReading } from '../datadir/wal-reading.ts';
 import { waitUnlessAborted } from '../store/digest-check.ts';
-import type { ScannedWal, WalRequest } from './wal-worker.ts';
+import type { WalAnswer, WalRequest } from './wal-worker.ts';
 
 interface ScanOptions extends Omit<WalRequest, 'database'> {
   /** Whether the caller will compare the records with the WAL. */
@@ -22,7 +22,7 @@ interface ScanOptions extends Omit<WalRequest, 'database'> {
 
 export class ConcurrentWal implements Disposable {
   readonly #request: WalRequest;
-  readonly #job: PendingJob<ScannedWal | undefined> | undefined;
+  readonly #job: PendingJob<WalAnswer | undefined> | undefined;
   readonly #fingerprint: string | undefined;
 
   constructor({ name, fingerprint, size }: FileSource, { walDir, policy, comparesKeys = true }: ScanOptions) {
@@ -46,7 +46,7 @@ export class ConcurrentWal implements Disposable {
     return { ...reading, wal };
   }
 
-  async #awaitWorker(pacer: Pacer): Promise<ScannedWal | undefined> {
+  async #awaitWorker(pacer: Pacer): Promise<WalAnswer | undefined> {
     if (!this.#job) return undefined;
     using _ = pacer.step('scanning the WAL');
     const answer = this.#job.result.catch(() => undefined);

@@ -14,7 +14,7 @@ export interface WalRequest {
   database: { name: string; fingerprint: string } | undefined;
 }
 
-export interface ScannedWal extends Omit<WalReading, 'wal'> {
+export interface WalAnswer extends Omit<WalReading, 'wal'> {
   wal: PlainWal;
   content: ConfirmedContent | undefined;
 }
@@ -25,7 +25,7 @@ async function compare({ database }: WalRequest, wal: EffectiveWal): Promise<Con
   return source.fingerprint === database.fingerprint ? await confirmContent(source, wal) : undefined;
 }
 
-serveJob(async (request: WalRequest): Promise<ScannedWal | undefined> => {
+serveJob(async (request: WalRequest): Promise<WalAnswer | undefined> => {
   const reading = await readWal(listSegments(request.walDir).segments, request.policy, new Pacer());
   const wal = reading.isDamaged || reading.badSectorCount > 0 ? undefined : reading.wal.toPlain();
   // The main thread repeats a comparison that fails, and so meets the same error.
