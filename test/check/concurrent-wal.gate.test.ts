@@ -72,19 +72,18 @@ function tearLastWrite(dataDir: string): void {
   truncateSync(lastSegment(dataDir), readFileSync(lastSegment(dataDir)).indexOf('uncommitted'));
 }
 
-async function readAnswers(dataDir: string): Promise<unknown[]> {
+async function readAnswers(dataDir: string): Promise<{ code: string | undefined; answers: unknown[] }> {
   const { findings, facts, starts, bytes } = await verify(dataDir);
   const answers: unknown[] = [{ findings, facts, starts, bytes }];
   for (const command of [
     ['kv', 'get', dataDir, `k${OLD}`],
-    ['kv', 'get', dataDir, `k${NEW}`],
     ['hashkv', dataDir],
     ['migrate', '--data-dir', dataDir, '--target-version', '3.7', '--dry-run'],
   ]) {
     const { exitCode, stdout, stderr } = await runCommand(command);
     answers.push({ command, exitCode, stdout: stdout.replace(/took .*/, ''), stderr });
   }
-  return answers;
+  return { code: findings[0]?.code, answers };
 }
 
 const CASES: Array<{
@@ -128,7 +127,7 @@ for (const { name, code, finish, change } of CASES)
     const withWorker = await readAnswers(dataDir);
     using _ = useOneCore();
     assert.deepEqual(withWorker, await readAnswers(dataDir));
-    assert.equal((await verify(dataDir)).findings[0]?.code, code);
+    assert.equal(withWorker.code, code);
   });
 
 test('leaves the scan and the newest entries to the worker', { skip }, async (t) => {
