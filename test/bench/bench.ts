@@ -3,13 +3,14 @@
  *
  *   npm run bench -- [--table core|others|growth] [--only NAME] [--size MB]
  *                    [--shape compacted|live|many|many-compacted] [--file BACKUP] [--runs N] [--cold]
- *   npm run bench -- --table member [--only NAME] [--size MB | --members FOLDER] [--baseline CHECKOUT] [--runs N] [--cold]
+ *   npm run bench -- --table member [--only NAME] [--size MB [--encrypted] | --members FOLDER] [--baseline CHECKOUT]
+ *                    [--runs N] [--cold]
  *   npm run bench -- --table routine [--only NAME] [--size MB | --file BACKUP] [--baseline CHECKOUT] [--runs N] [--cold]
  *   npm run bench -- --table kubectl [--size MB | --file BACKUP] [--runs N] [--cold]
  *   npm run bench -- --table scale [--only NAME] [--runs N]
  *   npm run bench -- --table disk [--runs N]
  *
- * `--members` takes a folder with `a.etcd`, `b.etcd`, `c.etcd`, `earlier.db`, `before.etcd` and `inside.etcd`; see `recovery-inputs.ts`.
+ * `--members` takes a folder with `a.etcd`, `b.etcd`, `c.etcd`, two backups and two damaged copies; see `recovery-inputs.ts`.
  * `--baseline` takes another built checkout of etcdkit, which is measured beside this one.
  * `--only` takes a part of a job's name. Real etcd creates the databases, which are kept in the oracle's cache.
  */
@@ -43,6 +44,7 @@ const { values } = parseArgs({
     members: { type: 'string' },
     baseline: { type: 'string' },
     runs: { type: 'string' },
+    encrypted: { type: 'boolean', default: false },
     cold: { type: 'boolean', default: false },
   },
 });
@@ -147,7 +149,9 @@ async function runOnBackups(table: keyof typeof TABLES): Promise<void> {
 }
 
 async function runOnMembers(): Promise<void> {
-  const members = resolve(values.members ?? (await kubernetesMembers(Number(values.size ?? 900))));
+  const members = resolve(
+    values.members ?? (await kubernetesMembers(Number(values.size ?? 900), values.encrypted)),
+  );
   const runs = Number(values.runs ?? 3);
   const scratch = mkdtempSync(join(tmpdir(), 'etcdkit-bench-'));
   const places = { members, scratch, root: projectRoot(), baseline: values.baseline };
@@ -195,6 +199,7 @@ function rejectOptions(...names: Array<keyof typeof values>): void {
     if (values[name]) throw new TypeError(`the table ${values.table} does not take --${name}`);
 }
 
+if (values.table !== 'member' || values.members !== undefined) rejectOptions('encrypted');
 if (values.table === 'member') {
   rejectOptions('shape', 'file');
   await runOnMembers();

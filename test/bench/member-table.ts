@@ -117,6 +117,22 @@ function rowsOf(places: MemberPlaces, options: TableOptions, single: string): Ro
   };
   const earlier = join(places.members, 'earlier.db');
   const point = `--until=${compactedRevision(healthy, earlier)}`;
+  const latest = join(places.members, 'latest.db');
+  const others: Array<[name: string, args: string[], exitCode?: number]> = [
+    ['bundle create', ['bundle', 'create', healthy, '-o', `${output}.tar.zst`]],
+    ['db iterate-bucket', ['db', 'iterate-bucket', latest, 'key']],
+    ['drill', ['drill', latest]],
+    ['k8s deleted', ['k8s', 'deleted', earlier, healthy]],
+    ['convert --to level', ['convert', latest, '--to', 'level', '-o', output]],
+    ['compare', ['compare', latest, healthy]],
+    ['diff', ['diff', latest, healthy]],
+    ['k8s get', ['k8s', 'get', latest]],
+    ['edit --compact', ['edit', latest, '--compact', '-o', output]],
+    ['lease ls', ['lease', 'ls', healthy]],
+    ['hashkv', ['hashkv', healthy]],
+    ['upgrade check', ['upgrade', 'check', healthy, '--to', '3.7']],
+    ['report', ['report', latest, '-o', `${output}.html`]],
+  ];
   const readerTarget = { factor: 0.5, of: VERIFY };
   return [
     { name: VERIFY, command: reading([healthy], ['verify', healthy]) },
@@ -165,6 +181,14 @@ function rowsOf(places: MemberPlaces, options: TableOptions, single: string): Ro
       target: { factor: 1, of: RECOVER_PAST },
     },
     ...HOLES.flatMap(rowsOfHole),
+    ...others.map(([name, args, exitCode]) => ({
+      name: `other: ${name}`,
+      command: reading(
+        args.filter((word) => word.startsWith(places.members)),
+        args,
+        exitCode,
+      ),
+    })),
     etcdutl(THEIR_MIGRATE, '3.7', migrate, single),
     {
       name: 'migrate of a single member to 3.7',

@@ -44,14 +44,14 @@ export const HOLES = [
   { name: 'inside.etcd', description: 'hole inside the WAL', isLossy: false },
 ];
 
-/** Returns a folder with `a.etcd`, `b.etcd`, `c.etcd`, `earlier.db` and the `HOLES`. Real etcd creates it once in the cache. */
-export async function kubernetesMembers(megabytes: number): Promise<string> {
-  const path = join(cacheFolder(), `bench-members-${megabytes}`);
+/** Returns a folder with `a.etcd`, `b.etcd`, `c.etcd`, `earlier.db`, `latest.db` and the `HOLES`. Real etcd creates it once in the cache. */
+export async function kubernetesMembers(megabytes: number, isEncrypted: boolean): Promise<string> {
+  const path = join(cacheFolder(), `bench-members-${megabytes}${isEncrypted ? '-encrypted' : ''}`);
   if (existsSync(path)) return path;
   const folder = `${path}.${process.pid}`;
   mkdirSync(folder);
   try {
-    await makeBenchMembers(folder, { sizeBytes: megabytes * 1e6 });
+    await makeBenchMembers(folder, { sizeBytes: megabytes * 1e6, isEncrypted });
     const healthy = join(folder, 'a.etcd');
     const { before, inside } = revisionsOfHoles(healthy);
     for (const { name, isLossy } of HOLES) {

@@ -183,11 +183,11 @@ export async function makeKubernetesBackup(
 
 /**
  * Creates `a.etcd`, `b.etcd` and `c.etcd` in a folder: the stopped members of a cluster that was written as Kubernetes writes.
- * `earlier.db` is a backup from the end of its growth.
+ * `earlier.db` is a backup from the end of its growth, and `latest.db` one of its last state.
  */
 export async function makeBenchMembers(
   folder: string,
-  { sizeBytes = 900e6, seed = 1 }: Pick<BenchDatabaseOptions, 'sizeBytes' | 'seed'>,
+  { sizeBytes, isEncrypted }: { sizeBytes: number; isEncrypted: boolean },
 ): Promise<void> {
   const members = ['a', 'b', 'c'].map((name) => ({
     name,
@@ -199,8 +199,9 @@ export async function makeBenchMembers(
   try {
     const objectCount = Math.round(sizeBytes / FILE_BYTES_PER_OBJECT);
     const onGrown = (): Promise<unknown> => snapshotSave(servers[0]!, join(folder, 'earlier.db'));
-    await writeAsKubernetes(servers[0]!.endpoint, { objectCount, seed, onGrown });
+    await writeAsKubernetes(servers[0]!.endpoint, { objectCount, seed: 1, isEncrypted, onGrown });
     for (const server of servers) await settledUse(server);
+    await snapshotSave(servers[0]!, join(folder, 'latest.db'));
   } finally {
     await Promise.all(servers.map((server) => server.stop()));
   }

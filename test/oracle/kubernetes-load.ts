@@ -1,5 +1,5 @@
 /** Writes to a server as kube-apiserver does: each write is a transaction that compares the mod revision of its key. */
-import { createHash } from 'node:crypto';
+import { createCipheriv } from 'node:crypto';
 import { Client } from '../../src/client/client.ts';
 import { COMPARE_TARGET } from '../../src/format/proto/rpcpb.ts';
 import { Random } from '../support/mutate.ts';
@@ -20,6 +20,11 @@ const WRITES_AT_ONCE = 128;
 /** Number of batches whose events share a lease. */
 const BATCHES_PER_LEASE = 40;
 const LEASE_TTL = 1_000_000n;
+/** Share of the changes that first fail, because the API server's cache has an older revision. */
+const CONFLICT_SHARE = 0.05;
+const ENCRYPTED_RESOURCES = ['secrets', 'configmaps'];
+const ENCRYPTED_PREFIX = Buffer.from('k8s:enc:aescbc:v1:key1:');
+const ENCRYPTION_KEY = Buffer.alloc(32, 1);
 const CALL_OPTIONS = { timeoutMs: 120_000 };
 
 /** Shares of the writes by purpose. The others create objects. */
@@ -55,6 +60,16 @@ interface Write {
   object: StoredKey;
   /** Undefined for a deletion. */
   value: Buffer | undefined;
+  /** Whether a transaction with an older revision comes first. */
+  hasConflict?: boolean;
+}
+
+export interface LoadOptions {
+  objectCount: number;
+  seed: number;
+  /** Whether Secrets and ConfigMaps are encrypted. */
+  isEncrypted?: boolean | undefined;
+  onGrown?: () => Promise<unknown>;
 }
 
 /** Draws the writes. The seed determines them, because none depends on a response. */
@@ -62,15 +77,14 @@ class Workload {
   readonly objects: StoredObject[] = [];
   readonly #nodeLeases: StoredObject[];
   readonly #random: Random;
-  readonly #templates = new Templates();
-  readonly #filler: string;
+  readonly #templates: Templates;
+  readonly #isEncrypted: boolean;
   #createdCount = 0;
 
-  constructor(seed: number) {
+  constructor({ seed, isEncrypted = false }: LoadOptions) {
     this.#random = new Random(seed);
-    this.#filler = createHash('shake256', { outputLength: 3 << 20 })
-      .update(`${seed}`)
-      .digest('base64');
+    this.#templates = new Templates(seed);
+    this.#isEncrypted = isEncrypted;
     this.#nodeLeases = Array.from({ length: NODE_COUNT }, (_, i) =>
       newObject({ resource: 'leases', namespace: 'kube-node-lease', name: `node-${i}` }, NODE_LEASE_BYTES),
     );
@@ -107,14 +121,21 @@ class Workload {
   }
 
   #put(object: StoredObject): Write {
-    const start = this.#random.below(this.#filler.length - object.sizeBytes);
-    const filler = this.#filler.slice(start, start + object.sizeBytes);
-    return { object, value: this.#templates.encode(object, filler) };
+    const plain = this.#templates.encode(object, object.sizeBytes);
+    const isEncrypted = this.#isEncrypted && ENCRYPTED_RESOURCES.includes(object.resource);
+    const value = isEncrypted ? this.#encrypt(plain) : plain;
+    return { object, value, hasConflict: this.#random.chance(CONFLICT_SHARE) };
+  }
+
+  #encrypt(plain: Buffer): Buffer {
+    const iv = this.#random.bytes(16);
+    const cipher = createCipheriv('aes-256-cbc', ENCRYPTION_KEY, iv);
+    return Buffer.concat([ENCRYPTED_PREFIX, iv, cipher.update(plain), cipher.final()]);
   }
 }
 
 /** Sends a write, and stores its revision in the object. Throws if the compare fails. */
-async function send(client: Client, { object, value }: Write, lease: bigint): Promise<void> {
+async function send(client: Client, { object, value, hasConflict }: Write, lease: bigint): Promise<void> {
   const { key, modRevision, isEvent } = object;
   const put = value && { requestPut: { key, value, lease: isEvent ? lease : 0n } };
   const txn = {
@@ -122,6 +143,10 @@ async function send(client: Client, { object, value }: Write, lease: bigint): Pr
     success: [put ?? { requestDeleteRange: { key } }],
     failure: modRevision > 0 ? [{ requestRange: { key } }] : [],
   };
+  if (hasConflict && modRevision > 0) {
+    const compare = [{ ...txn.compare[0]!, modRevision: BigInt(modRevision - 1) }];
+    await client.call('Txn', { ...txn, compare }, CALL_OPTIONS);
+  }
   const { header, succeeded } = await client.call('Txn', txn, CALL_OPTIONS);
   if (!succeeded) throw new TypeError(`another client has written ${key.toString()}`);
   object.modRevision = header!.revision;
@@ -131,12 +156,10 @@ async function send(client: Client, { object, value }: Write, lease: bigint): Pr
  * Creates `objectCount` objects of 0.3 to 10 kB among other writes, and then keeps their number steady for a while. Each
  * compaction goes up to the revision at which the previous one was requested. The seed determines the history of each key.
  */
-export async function writeAsKubernetes(
-  endpoint: string,
-  { objectCount, seed, onGrown }: { objectCount: number; seed: number; onGrown?: () => Promise<unknown> },
-): Promise<void> {
+export async function writeAsKubernetes(endpoint: string, options: LoadOptions): Promise<void> {
+  const { objectCount, onGrown } = options;
   const client = new Client({ endpoints: [endpoint] });
-  const workload = new Workload(seed);
+  const workload = new Workload(options);
   const batchesPerCompaction = Math.ceil((objectCount * WRITES_PER_COMPACTION_AND_OBJECT) / WRITES_AT_ONCE);
   const mark: StoredKey = { key: Buffer.from('compact_rev_key'), modRevision: 0 };
   let [batchCount, lease] = [0, 0n];
