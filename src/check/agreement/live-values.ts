@@ -196,13 +196,14 @@ class LiveValues {
       this.#set(ORPHANED);
       this.#missingLeases.set(record.lease, 0);
     };
-    if (history && !shown)
+    if (history && !shown) {
+      this.#missing.addAll(history);
       return history.forEachKey((key, newest) => {
-        this.#missing.addSame(key);
         if (!isPending(newest)) return;
         keys.findSame(key);
         store(newest);
       });
+    }
     const records = shown ? { scan: () => readChanged(rows, 'key', shown.rowKeys) } : rows;
     await eachRecord(records, { pacer }, (record, { value }) => {
       const { keyStart, keyEnd, isEmpty } = record;

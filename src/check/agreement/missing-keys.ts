@@ -4,7 +4,7 @@
  * A key without any record is missing if it certainly existed after an entry, and no later entry can have deleted it. It
  * existed after a put that cannot have failed, and after a "create if absent" whatever its outcome.
  *
- * Memory is 16 bytes per key of the database, and per key that the WAL deletes.
+ * Memory is 16 bytes per key that the WAL deletes, and per key of the database if no history has them.
  */
 import { compareBytes, latin1 } from '../../base/bytes/order.ts';
 import {
@@ -18,6 +18,7 @@ import { leaseKey } from '../../store/apply/leases.ts';
 import type { ScanRange } from '../../store/backend/backend.ts';
 import { KeyTable } from '../../store/mvcc/key-table.ts';
 import { scanOf } from '../../store/mvcc/store.ts';
+import type { NewestByKey } from '../history.ts';
 import type { WriteAccess } from './restrictions.ts';
 import type { Subject } from './subject.ts';
 import { flatten, isInRange, isOnlyWrite, mustWrite, decodeV3Request, toWriteOp } from './writes.ts';
@@ -45,6 +46,7 @@ export class MissingKeys {
   readonly #subject: Subject;
   /** The keys that have a record, or that an entry may have deleted. */
   readonly #explained = new KeyTable(RECORD_WORDS);
+  #history: NewestByKey | undefined;
   readonly #ranges = new Map<string, ScanRange>();
   readonly #suspects = new Map<string, Suspect>();
   /** The revocations whose grant has not been passed yet, by lease. */
@@ -61,9 +63,9 @@ export class MissingKeys {
     this.#explained.find(bytes, start, end, true);
   }
 
-  /** Like `add`, for the current key of a table. */
-  addSame(key: KeyTable): void {
-    this.#explained.findSame(key);
+  /** Like `add`, for all keys of a history. */
+  addAll(history: NewestByKey): void {
+    this.#history = history;
   }
 
   /** Pass the entries from that of the compaction back to the oldest. Later deletions have left a tombstone. */
@@ -83,7 +85,7 @@ export class MissingKeys {
       else if (range) this.#addRange(Uint8Array.from(range.key), Uint8Array.from(range.rangeEnd));
     }
     for (const { requestPut: put } of ops) {
-      if (!put || this.#explained.find(put.key, 0, put.key.length, false)) continue;
+      if (!put || this.#isExplained(put.key)) continue;
       if ([...this.#ranges.values()].some((range) => isInRange(put.key, range))) continue;
       const kind = isApplied(put) ? 'put' : kindOfPut(put, op);
       const name = latin1(put.key);
@@ -109,6 +111,11 @@ export class MissingKeys {
       const lacksLease = (grants?.get(lease) ?? 0) > index;
       if (!lacksLease && !(mayHaveExisted && lastUnknown > index)) yield [key, index];
     }
+  }
+
+  #isExplained(key: Uint8Array): boolean {
+    const hasRecord = this.#history?.findNewest(key, 0, key.length) !== undefined;
+    return hasRecord || this.#explained.find(key, 0, key.length, false);
   }
 
   #hasLasted(lease: bigint): boolean {

@@ -217,14 +217,22 @@ function isDeletedBy(request: DeleteRangeRequest, change: StoredChange): boolean
 /** Number of bytes from which a zeroed run is unlikely to be a client's own change. */
 const ZEROED_BYTES_MIN = 32;
 
+/** Returns the part from the first to the last byte that differs, for two values of one size. It is empty if they are equal. */
+function findDifference(written: Uint8Array, stored: Uint8Array): { start: number; end: number } {
+  let [start, end] = [0, written.length];
+  while (start < end && written[start] === stored[start]) start++;
+  while (start < end && written[end - 1] === stored[end - 1]) end--;
+  return { start, end };
+}
+
 /** Returns the kind of damage that turns `written` into `stored`: one flipped bit, or one run of zeros. */
 export function damageBetween(written: Uint8Array, stored: Uint8Array): 'bit' | 'zeros' | undefined {
-  const first = written.length === stored.length ? written.findIndex((byte, i) => byte !== stored[i]) : -1;
-  if (first < 0) return undefined;
-  const last = written.findLastIndex((byte, i) => byte !== stored[i]);
-  const bits = written[first]! ^ stored[first]!;
-  if (first === last && (bits & (bits - 1)) === 0) return 'bit';
-  const run = stored.subarray(first, last + 1);
+  if (written.length !== stored.length) return undefined;
+  const { start, end } = findDifference(written, stored);
+  if (start === end) return undefined;
+  const bits = written[start]! ^ stored[start]!;
+  if (end - start === 1 && (bits & (bits - 1)) === 0) return 'bit';
+  const run = stored.subarray(start, end);
   const isZeroed =
     run.length >= ZEROED_BYTES_MIN && run.length < stored.length && run.every((byte) => byte === 0);
   return isZeroed ? 'zeros' : undefined;
@@ -236,13 +244,14 @@ const EQUAL_EDGE_MAX = 8;
 /** Returns whether `stored` is `written` with other content in whole sectors, as a stale overflow page leaves it. */
 function hasReplacedSectors(written: Uint8Array, stored: Uint8Array): boolean {
   if (written.length !== stored.length || written.length <= SECTOR_SIZE) return false;
-  const differs = (byte: number, i: number): boolean => byte !== stored[i];
-  const [start, end] = [written.findIndex(differs), written.findLastIndex(differs) + 1];
+  const { start, end } = findDifference(written, stored);
   const size = end - start;
   const isWhole =
     (size + EQUAL_EDGE_MAX) % SECTOR_SIZE <= EQUAL_EDGE_MAX || written.length - end <= EQUAL_EDGE_MAX;
-  if (start < 0 || size < SECTOR_SIZE / 2 || !isWhole || written.length - size < SECTOR_SIZE) return false;
-  return written.filter(differs).length > size / 2;
+  if (size < SECTOR_SIZE / 2 || !isWhole || written.length - size < SECTOR_SIZE) return false;
+  let differingCount = 0;
+  for (let i = start; i < end; i++) if (written[i] !== stored[i]) differingCount++;
+  return differingCount > size / 2;
 }
 
 /** Returns whether `stored` differs from `written` as only a flipped bit, zeros or a stale page can make it. */
