@@ -2,46 +2,37 @@
  * Prefetches a file sequentially into the page cache while another reader accesses it in random order. Sequential reads
  * are faster on a disk. This is only an optimization: the data is discarded and errors are ignored.
  */
-import { close, open, read } from 'node:fs';
+import { open } from 'node:fs/promises';
 
-const CHUNK_SIZE = 4 << 20;
-/** Number of concurrent reads. New reads can start only when the event loop runs, so several are kept in flight. */
-const READS_AT_A_TIME = 4;
+/** Size of the buffer that receives all data. It fits the CPU cache of one core. */
+const CHUNK_SIZE = 256 << 10;
+/** Size of one read. The next one can start only when the event loop runs, so it must outlast a turn of the reader. */
+const READ_SIZE = 32 << 20;
+/** Number of concurrent reads. It leaves threads of Node's pool to the syncs of the output. */
+const READS_AT_A_TIME = 2;
 
 export class ReadAhead {
   readonly #sizeBytes: number;
-  /** Buffer that all concurrent reads share. Sharing is safe, because the data is never used. */
-  readonly #chunk = new Uint8Array(CHUNK_SIZE);
+  /** The same buffer, many times. Sharing it is safe, because the data is never used. */
+  readonly #chunks = Array<Uint8Array>(READ_SIZE / CHUNK_SIZE).fill(new Uint8Array(CHUNK_SIZE));
   #offset = 0;
-  #running = 0;
   #isStopped = false;
-  #settle: () => void = () => {};
-  /** Resolves when prefetching has finished or stopped and the descriptor is closed. */
-  readonly done: Promise<void>;
+  /** Resolves when prefetching has finished or stopped and the descriptors are closed. */
+  readonly done: Promise<unknown>;
 
   constructor(path: string, sizeBytes: number) {
     this.#sizeBytes = sizeBytes;
-    this.done = new Promise((resolve) => {
-      this.#settle = resolve;
-    });
-    open(path, 'r', (error, fd) => {
-      if (error) this.#settle();
-      else this.#fill(fd);
-    });
+    this.done = Promise.allSettled(Array.from({ length: READS_AT_A_TIME }, () => this.#read(path)));
   }
 
-  /** Starts reads until `READS_AT_A_TIME` are in flight. Closes the file after the last read has completed. */
-  #fill(fd: number): void {
-    while (!this.#isStopped && this.#running < READS_AT_A_TIME && this.#offset < this.#sizeBytes) {
-      this.#running++;
-      read(fd, this.#chunk, 0, CHUNK_SIZE, this.#offset, (error) => {
-        this.#running--;
-        if (error) this.#isStopped = true;
-        this.#fill(fd);
-      });
-      this.#offset += CHUNK_SIZE;
+  /** Uses a descriptor of its own, because Linux detects a sequential reader by its descriptor. */
+  async #read(path: string): Promise<void> {
+    await using file = await open(path, 'r');
+    while (!this.#isStopped && this.#offset < this.#sizeBytes) {
+      const offset = this.#offset;
+      this.#offset += READ_SIZE;
+      await file.readv(this.#chunks, offset);
     }
-    if (this.#running === 0) close(fd, () => this.#settle());
   }
 
   stop(): void {
