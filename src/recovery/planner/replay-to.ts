@@ -4,7 +4,7 @@
  * If a restored member has compacted the point of `--until`, its WAL is applied to the backup of the restore, and the
  * result is PARTIAL.
  */
-import { fromLatin1, latin1 } from '../../base/bytes/order.ts';
+import { latin1 } from '../../base/bytes/order.ts';
 import type { Pacer } from '../../base/work/pacer.ts';
 import { ToolError } from '../../errors.ts';
 import type { WalEntry } from '../../datadir/effective-wal.ts';
@@ -12,7 +12,7 @@ import { listVoterIds } from '../../datadir/membership.ts';
 import { type Replay, replayEntries } from '../../datadir/replay.ts';
 import { resolveUntil } from '../evidence/until.ts';
 import type { Applier } from '../../store/apply/applier.ts';
-import type { Pair } from '../../store/backend/backend.ts';
+import { type Pair, readChanged } from '../../store/backend/backend.ts';
 import { Overlay } from '../../store/backend/overlay.ts';
 import { AtRevision } from '../../store/mvcc/at-revision.ts';
 import { type IndexedRecords, indexRecords } from '../../store/mvcc/index-records.ts';
@@ -132,6 +132,6 @@ async function rollBack(base: RecoveryBase, { wal, goal, pacer }: ReplayJob): Pr
 /** Yields the records that the WAL has added to the base. */
 export function* addedRecords({ base, rows }: Replayed): Generator<Pair> {
   const first = latin1(encodeRevision(base.revision + 1, 0));
-  for (const [name, value] of rows.edits().get('key')?.rows ?? [])
-    if (value && name >= first) yield { key: fromLatin1(name), value };
+  const names = rows.layering('key').changedKeys.filter((name) => name >= first);
+  yield* readChanged(rows, 'key', names);
 }

@@ -5,17 +5,18 @@
 import { ascending, compareRuns, fromLatin1, latin1 } from '../../base/bytes/order.ts';
 import type { Edits } from '../rewrite.ts';
 import type { Pair, ScanRange } from './backend.ts';
+import { type HeldValue, readHeld } from './spilled-values.ts';
 
 /** Values by `latin1` key; undefined marks a deleted row. */
-export type Rows = Map<string, Uint8Array | undefined>;
+export type Rows<Value extends HeldValue = Uint8Array> = Map<string, Value | undefined>;
 
-class BucketChanges {
-  readonly rows: Rows = new Map();
+class BucketChanges<Value extends HeldValue> {
+  readonly rows: Rows<Value> = new Map();
   /** Keys of `rows`. */
   readonly #names: string[] = [];
   #isSorted = true;
 
-  set(name: string, value: Uint8Array | undefined): void {
+  set(name: string, value: Value | undefined): void {
     const { rows } = this;
     const count = rows.size;
     rows.set(name, value);
@@ -40,8 +41,8 @@ class BucketChanges {
   }
 }
 
-export class Changes {
-  readonly #buckets = new Map<string, BucketChanges>();
+export class Changes<Value extends HeldValue = Uint8Array> {
+  readonly #buckets = new Map<string, BucketChanges<Value>>();
   #count = 0;
 
   /** Number of changed rows. */
@@ -50,7 +51,7 @@ export class Changes {
   }
 
   /** Sets a row, or deletes it if `value` is undefined. */
-  set(bucket: string, name: string, value: Uint8Array | undefined): void {
+  set(bucket: string, name: string, value: Value | undefined): void {
     let changes = this.#buckets.get(bucket);
     if (!changes) this.#buckets.set(bucket, (changes = new BucketChanges()));
     const { size } = changes.rows;
@@ -59,18 +60,20 @@ export class Changes {
   }
 
   /** Returns the changed rows of a bucket, or undefined if there are none. */
-  rowsOf(bucket: string): Rows | undefined {
+  rowsOf(bucket: string): Rows<Value> | undefined {
     return this.#buckets.get(bucket)?.rows;
   }
 
   /** Yields each changed bucket with its rows and their sorted keys. */
-  *all(): Generator<[bucket: string, rows: Rows, names: readonly string[]]> {
+  *all(): Generator<[bucket: string, rows: Rows<Value>, names: readonly string[]]> {
     for (const [bucket, changes] of this.#buckets) yield [bucket, changes.rows, changes.names()];
   }
 
   /** Returns the changes as edits for a rewrite. */
   edits(): Edits {
-    return new Map([...this.#buckets].map(([bucket, { rows }]) => [bucket, { rows }]));
+    const read = (rows: Rows<Value>): Rows =>
+      new Map(rows.entries().map(([name, value]) => [name, readHeld(value)]));
+    return new Map([...this.#buckets].map(([bucket, { rows }]) => [bucket, { rows: read(rows) }]));
   }
 
   /**
@@ -83,7 +86,7 @@ export class Changes {
   }
 }
 
-function* merged(base: Iterable<Pair>, names: readonly string[], rows: Rows): Generator<Pair> {
+function* merged(base: Iterable<Pair>, names: readonly string[], rows: Rows<HeldValue>): Generator<Pair> {
   let next = 0;
   let nextKey = fromLatin1(names[0]!) as Uint8Array | undefined;
   for (const pair of base) {
@@ -106,8 +109,8 @@ function* merged(base: Iterable<Pair>, names: readonly string[], rows: Rows): Ge
 }
 
 /** Returns undefined for a deleted row. */
-function changedRow(name: string, rows: Rows): Pair | undefined {
-  const value = rows.get(name);
+function changedRow(name: string, rows: Rows<HeldValue>): Pair | undefined {
+  const value = readHeld(rows.get(name));
   return value && { key: fromLatin1(name), value };
 }
 

@@ -1,11 +1,12 @@
 /** References to the records of bucket `key` that a salvage has found. */
 import type { BadSectors } from '../../../base/fs/bad-sectors.ts';
 import { readAt, type Source } from '../../../base/fs/source.ts';
+import { type HeldValue, readHeld } from '../../../store/backend/spilled-values.ts';
 import type { Uncertainty, SourceCount } from '../../evidence/losses.ts';
 
 /** A file or a WAL, and the way in which its records were found. */
 export interface RecordOrigin extends Pick<SourceCount, 'path' | 'by'> {
-  /** The file that holds the values. Records from a WAL are held in memory. */
+  /** The file that holds the values. Records from a WAL hold their own. */
   source?: Source;
   sectors?: BadSectors;
   /** Outcome of the check of the file's SHA-256. */
@@ -26,8 +27,8 @@ export interface FoundRecord extends RecordPosition {
   /** Location of the encoded KeyValue in the origin's file. */
   offset: number;
   size: number;
-  /** The encoded KeyValue, if it is not in a file. */
-  bytes: Uint8Array | undefined;
+  /** The encoded KeyValue, if it is not in the origin's file. */
+  bytes: HeldValue | undefined;
   /** Bit set of the trees that hold a record at this revision. */
   holders: number;
   /** Whether this is the last change of its revision. Undefined at the end of a leaf, where it is not known. */
@@ -61,5 +62,5 @@ export function comparePositions(a: MainAndSub, b: MainAndSub): number {
 
 /** Returns the encoded KeyValue of a record. */
 export function readRecord({ bytes, origin, offset, size }: FoundRecord): Uint8Array {
-  return bytes ?? readAt(origin.source!, offset, size);
+  return readHeld(bytes) ?? readAt(origin.source!, offset, size);
 }

@@ -4,6 +4,7 @@
  * that they have in common, so a change through `set` can show in all of them.
  */
 import { partitionPoint } from '../../../base/bytes/order.ts';
+import type { HeldValue } from '../../../store/backend/spilled-values.ts';
 import { comparePositions, type FoundRecord, type MainAndSub } from './found-record.ts';
 
 const CHUNK_RECORDS = 4096;
@@ -23,7 +24,7 @@ class Chunk {
   readonly #sharedIndexes = new Uint16Array(CHUNK_RECORDS);
   readonly #shared: Shared[] = [];
   /** The values that are in no file, by index. */
-  #values: Map<number, Uint8Array> | undefined;
+  #values: Map<number, HeldValue> | undefined;
 
   get(index: number): FoundRecord {
     const [words, at] = [this.#words, index * RECORD_WORDS];

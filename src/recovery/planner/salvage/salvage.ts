@@ -28,6 +28,7 @@ import {
 import { rebuildRecords } from '../../evidence/rebuild/records.ts';
 import type { BackendView, Pair } from '../../../store/backend/backend.ts';
 import { Overlay } from '../../../store/backend/overlay.ts';
+import { SpilledValues } from '../../../store/backend/spilled-values.ts';
 import { withoutValue } from '../../../store/mvcc/key-value.ts';
 import { encodeMark, FINISHED_KEY, SCHEDULED_KEY } from '../../../store/mvcc/marks.ts';
 import { RecordView } from '../../../store/mvcc/record.ts';
@@ -306,7 +307,9 @@ async function collect(
   if (replayed) {
     const origin: RecordOrigin = { path: job.walPath, by: 'WAL' };
     const records = new RecordList();
-    for (const row of replayed.rows) records.push(recordOfRow(row, origin));
+    const values = new SpilledValues();
+    for (const row of replayed.rows)
+      records.push({ ...recordOfRow(row, origin), bytes: values.add(row.value) });
     set.addCovered(records, { ranges: [replayed.range], compactRevision: -1, survivedRevision: -1 });
   }
 
@@ -433,6 +436,7 @@ async function fillFromWal(
     anchors.unshift(...anchorBefore(anchors[0]!, hole.first - 1, wal.entriesIn(0, anchors[0]!.index)));
   const origin: RecordOrigin = { path: job.walPath, by: 'WAL' };
   const added = new RecordList();
+  const values = new SpilledValues();
   // The absence of such a record does not show that a compaction has deleted it.
   const contradicted = collectContradictedKeys(job);
   let reached: Anchor | undefined = anchors.at(-1);
@@ -463,8 +467,9 @@ async function fillFromWal(
       if (isMissing && set.isCompacted(record)) record.holders = ALL_HOLDERS;
       const isNeeded =
         old || isMissing || record.main > compactRevision || includesRevision(unknown, record.main);
-      if (!isNeeded) record.bytes = new Uint8Array(withoutValue(row.value));
-      if (isNeeded || unknown.length > 0) added.push(record);
+      if (!isNeeded && unknown.length === 0) continue;
+      record.bytes = values.add(new Uint8Array(isNeeded ? row.value : withoutValue(row.value)));
+      added.push(record);
     }
   }
   set.add(added);
