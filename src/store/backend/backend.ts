@@ -51,7 +51,8 @@ export function layeringOf(view: BackendView, bucket: string): Layering {
 
 /** Yields the rows that exist among some `latin1` keys, in byte order. */
 export function* readChanged(view: BackendView, bucket: string, names: readonly string[]): Generator<Pair> {
-  for (const key of [...new Set(names)].sort(ascending).map(fromLatin1)) {
+  for (const name of [...new Set(names)].sort(ascending)) {
+    const key = fromLatin1(name);
     const value = view.get(bucket, key);
     if (value) yield { key, value };
   }
