@@ -10,7 +10,9 @@ import { ToolError } from '../../errors.ts';
 
 /** Size of the values that stay in memory. */
 export const HELD_BYTES_MAX = 8 << 20;
-const BLOCK_SIZE = 64 << 10;
+/** A larger block saves system calls in a scan, but makes each lookup read more. */
+const BLOCK_SIZE = 16 << 10;
+const BLOCKS_PER_SPACE_CHECK = 1024;
 /** Free space of `TMPDIR` that is left to others, such as the output of the command. */
 const FREE_BYTES_MIN = 1 << 30;
 
@@ -55,6 +57,7 @@ export class SpilledValues {
   #file: ScratchFile | undefined;
   #hasRoom = true;
   #addedBytes = 0;
+  #writtenCount = 0;
   /** The block that is being filled. */
   #open: Block | undefined;
   #loaded: { block: Block; bytes: Uint8Array } | undefined;
@@ -96,7 +99,8 @@ export class SpilledValues {
   #write(block: Block): boolean {
     const bytes = block.bytes!.subarray(0, block.size);
     try {
-      if (freeTemporaryBytes() < FREE_BYTES_MIN) return false;
+      const isCheckDue = this.#writtenCount++ % BLOCKS_PER_SPACE_CHECK === 0;
+      if (isCheckDue && freeTemporaryBytes() < FREE_BYTES_MIN) return false;
       if (!this.#file) files.register(this, (this.#file = new ScratchFile(realDisk())));
       block.offset = this.#file.size;
       this.#file.append(bytes);

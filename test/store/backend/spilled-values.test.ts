@@ -8,7 +8,7 @@ import { Overlay } from '../../../src/store/backend/overlay.ts';
 import { HELD_BYTES_MAX, readHeld, SpilledValues } from '../../../src/store/backend/spilled-values.ts';
 import { encodeRevision } from '../../../src/store/mvcc/record.ts';
 
-const SIZES = [1, 3000, 0, 62_535, 65_536, 1, 200_000, 200_000, 40_000, 40_000, 7];
+const SIZES = [1, 3000, 0, 13_383, 16_384, 1, 200_000, 200_000, 10_000, 10_000, 7];
 const VALUES = SIZES.map((size, i) => Uint8Array.from({ length: size }, (_, at) => i + at * 7));
 
 function setFreeBytes(t: TestContext, bavail: number): void {
