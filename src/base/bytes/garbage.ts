@@ -4,6 +4,7 @@
  */
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
+import { isProgram } from '../work/program.ts';
 
 /** Runs a full collection, which takes some milliseconds. */
 export function collectGarbage(): void {
@@ -26,4 +27,20 @@ export function limitGarbage(): () => Promise<void> {
     collectGarbage();
     liveBytes = process.memoryUsage().arrayBuffers;
   };
+}
+
+/** Memory of the process from which a new table should reuse that of the dead ones. */
+const LARGE_PROCESS_BYTES = 256 << 20;
+
+/** Collects if the program has grown large. The library cannot tell its own memory from that of its host. */
+export function collectIfLarge(): void {
+  if (isProgram() && process.memoryUsage.rss() > LARGE_PROCESS_BYTES) collectGarbage();
+}
+
+/**
+ * Stops the growth of V8's young generation in the program. A long job that keeps many small objects would grow it to
+ * 64 MB, and as much again in dead buffers would wait for each of its collections.
+ */
+export function limitYoungGeneration(): void {
+  if (isProgram()) setFlagsFromString('--semi-space-growth-factor=1');
 }

@@ -4,6 +4,7 @@
  * If a restored member has compacted the point of `--until`, its WAL is applied to the backup of the restore, and the
  * result is PARTIAL.
  */
+import { limitYoungGeneration } from '../../base/bytes/garbage.ts';
 import { latin1 } from '../../base/bytes/order.ts';
 import type { Pacer } from '../../base/work/pacer.ts';
 import { ToolError } from '../../errors.ts';
@@ -24,6 +25,9 @@ import type { Loss } from '../evidence/losses.ts';
 import { withLostCompares } from './salvage/lost-writes.ts';
 import type { Repaired } from './salvage/repair-history.ts';
 import { replaceLostLeases } from './salvage/small-buckets.ts';
+
+/** Number of entries from which a replay needs much memory. */
+const MANY_ENTRIES = 10_000;
 
 /** The last revision and the last entry to include. `Infinity` means no limit. */
 export interface Goal {
@@ -102,6 +106,7 @@ export async function replayTo(
     pacer,
   };
   const isContinued = point !== undefined && !isAtGoal() && wal.continues(point);
+  if (isContinued && wal.lastIndex - point!.index > MANY_ENTRIES) limitYoungGeneration();
   const replay = isContinued ? await replayEntries(rows, select, options) : undefined;
   return { base, rows, revision, point, replay, isAtGoal: isAtGoal(), losses, warnings: [] };
 }

@@ -9,7 +9,7 @@ import { crc32c } from '../../base/hash/crc32c.ts';
 import { ToolError } from '../../errors.ts';
 
 /** Size of the values that stay in memory. */
-export const HELD_BYTES_MAX = 8 << 20;
+export const HELD_BYTES_MAX = 4 << 20;
 /** A larger block saves system calls in a scan, but makes each lookup read more. */
 const BLOCK_SIZE = 16 << 10;
 const BLOCKS_PER_SPACE_CHECK = 1024;

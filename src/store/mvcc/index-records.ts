@@ -1,4 +1,5 @@
 /** Builds the key index from the records of bucket `key`, in one pass and without an allocation per record. */
+import { collectIfLarge } from '../../base/bytes/garbage.ts';
 import type { Pacer } from '../../base/work/pacer.ts';
 import type { BackendView } from '../backend/backend.ts';
 import { KeyIndex, SUB_MAX } from './key-index.ts';
@@ -19,6 +20,7 @@ export function indexNothing(): IndexedRecords {
 
 /** Builds the index from all records of the backend. Throws `CorruptError` if a record is malformed. */
 export async function indexRecords(backend: BackendView, pacer: Pacer): Promise<IndexedRecords> {
+  collectIfLarge();
   const read = indexNothing();
   await eachRecord(backend, { pacer }, (record, { value }) => {
     if (record.sub > SUB_MAX)

@@ -3,6 +3,7 @@
  * order needs this directory. Keys are packed in memory. Beyond a limit, sorted runs spill to a temporary file and are
  * merged on reading.
  */
+import { collectIfLarge } from '../../base/bytes/garbage.ts';
 import type { Disk } from '../../base/fs/disk.ts';
 import { crc32c } from '../../base/hash/crc32c.ts';
 import { compareRuns, latin1 } from '../../base/bytes/order.ts';
@@ -85,6 +86,7 @@ export class KeyDirectory {
 
   /** Reads all records once. Skips the record of `--bump-revision`, which has no key. */
   static async read(rows: Pick<BackendView, 'scan'>, options: KeyDirectoryOptions): Promise<KeyDirectory> {
+    collectIfLarge();
     const { isDigested, filter } = options;
     const isWanted = keyFilter(options.range);
     const keys = new KeyCollector(options);
