@@ -13,8 +13,8 @@ const READS_AT_A_TIME = 2;
 
 export class ReadAhead {
   readonly #sizeBytes: number;
-  /** The same buffer, many times. Sharing it is safe, because the data is never used. */
-  readonly #chunks = Array<Uint8Array>(READ_SIZE / CHUNK_SIZE).fill(new Uint8Array(CHUNK_SIZE));
+  /** Buffer that all parts of all reads share. Sharing is safe, because the data is never used. */
+  readonly #chunk = new Uint8Array(CHUNK_SIZE);
   #offset = 0;
   #isStopped = false;
   /** Resolves when prefetching has finished or stopped and the descriptors are closed. */
@@ -28,10 +28,11 @@ export class ReadAhead {
   /** Uses a descriptor of its own, because Linux detects a sequential reader by its descriptor. */
   async #read(path: string): Promise<void> {
     await using file = await open(path, 'r');
+    const parts = Array.from({ length: READ_SIZE / CHUNK_SIZE }, () => this.#chunk);
     while (!this.#isStopped && this.#offset < this.#sizeBytes) {
       const offset = this.#offset;
       this.#offset += READ_SIZE;
-      await file.readv(this.#chunks, offset);
+      await file.readv(parts, offset);
     }
   }
 
