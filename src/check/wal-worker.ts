@@ -1,5 +1,5 @@
 /** The worker thread of `concurrent-wal.ts`. It scans a WAL, and compares the revisions above the compaction with it. */
-import { openFile } from '../base/fs/source.ts';
+import { limitSource, openFile } from '../base/fs/source.ts';
 import { Pacer } from '../base/work/pacer.ts';
 import { serveJob } from '../base/work/worker-job.ts';
 import { listSegments } from '../format/wal/reader.ts';
@@ -22,7 +22,9 @@ export interface WalAnswer extends Omit<WalReading, 'wal'> {
 async function compare({ database }: WalRequest, wal: EffectiveWal): Promise<ConfirmedContent | undefined> {
   if (!database) return undefined;
   using source = openFile(database.name);
-  return source.fingerprint === database.fingerprint ? await confirmContent(source, wal) : undefined;
+  if (source.fingerprint !== database.fingerprint) return undefined;
+  // This view does not prefetch, because the main thread does that for a cold file.
+  return await confirmContent(limitSource(source, source.size), wal);
 }
 
 serveJob(async (request: WalRequest): Promise<WalAnswer | undefined> => {
