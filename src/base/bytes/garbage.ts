@@ -6,11 +6,20 @@ import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { isProgram } from '../work/program.ts';
 
+type Collector = (options?: { type: 'minor' }) => void;
+let collector: Collector | undefined;
+
+function loadCollector(): Collector {
+  if (collector) return collector;
+  setFlagsFromString('--expose-gc');
+  collector = runInNewContext('gc') as Collector;
+  setFlagsFromString('--no-expose-gc');
+  return collector;
+}
+
 /** Runs a full collection, which takes some milliseconds. */
 export function collectGarbage(): void {
-  setFlagsFromString('--expose-gc');
-  const collect = runInNewContext('gc') as () => void;
-  setFlagsFromString('--no-expose-gc');
+  const collect = loadCollector();
   // The second run waits until the first has freed its buffers in the background.
   collect();
   collect();
@@ -29,6 +38,18 @@ export function limitGarbage(): () => Promise<void> {
   };
 }
 
+/** Size of the short-lived buffers after which the young generation is collected. V8 waits for up to 64 MB. */
+const PASSING_BYTES_MAX = 8 << 20;
+let passingBytes = 0;
+
+/** Counts a buffer that will be dropped soon. A job that allocates little else would not cause a collection. */
+export function countPassingBuffer(sizeBytes: number): void {
+  passingBytes += sizeBytes;
+  if (passingBytes < PASSING_BYTES_MAX) return;
+  passingBytes = 0;
+  loadCollector()({ type: 'minor' });
+}
+
 /** Memory of the process from which a new table should reuse that of the dead ones. */
 const LARGE_PROCESS_BYTES = 256 << 20;
 
@@ -39,7 +60,7 @@ export function collectIfLarge(): void {
 
 /**
  * Stops the growth of V8's young generation in the program. A long job that keeps many small objects would grow it to
- * 64 MB, and as much again in dead buffers would wait for each of its collections.
+ * 64 MB.
  */
 export function limitYoungGeneration(): void {
   if (isProgram()) setFlagsFromString('--semi-space-growth-factor=1');

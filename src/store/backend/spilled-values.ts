@@ -2,6 +2,7 @@
  * Holds many values in little memory. All but the first go to a temporary file, in blocks with a CRC each. Where
  * `TMPDIR` has no room, they stay in memory, because a recovery must also work on a full disk.
  */
+import { countPassingBuffer } from '../../base/bytes/garbage.ts';
 import { realDisk } from '../../base/fs/disk.ts';
 import { ScratchFile } from '../../base/fs/scratch-file.ts';
 import { freeTemporaryBytes } from '../../base/fs/temporary-directory.ts';
@@ -78,12 +79,14 @@ export class SpilledValues {
     const spilled = new SpilledValue(block, value.length);
     block.bytes!.set(value, block.size);
     block.size += value.length;
+    countPassingBuffer(value.length);
     return spilled;
   }
 
   /** Returns the content of a block that is in the file. */
   load(block: Block): Uint8Array {
     if (this.#loaded?.block === block) return this.#loaded.bytes;
+    countPassingBuffer(block.size);
     const bytes = allocate(block.size);
     this.#file!.readInto(block.offset, bytes);
     // A `CorruptError` would count as damage of the input.
