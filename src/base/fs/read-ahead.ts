@@ -3,6 +3,7 @@
  * are faster on a disk. This is only an optimization: the data is discarded and errors are ignored.
  */
 import { open } from 'node:fs/promises';
+import { locks } from 'node:worker_threads';
 
 /** Size of the buffer that receives all data. It fits the CPU cache of one core. */
 const CHUNK_SIZE = 256 << 10;
@@ -22,7 +23,10 @@ export class ReadAhead {
 
   constructor(path: string, sizeBytes: number) {
     this.#sizeBytes = sizeBytes;
-    this.done = Promise.allSettled(Array.from({ length: READS_AT_A_TIME }, () => this.#read(path)));
+    // Several threads may walk one file. A second prefetch would only take CPU time from them.
+    this.done = locks.request(`etcdkit:read-ahead:${path}`, { ifAvailable: true }, async (lock) => {
+      if (lock) await Promise.allSettled(Array.from({ length: READS_AT_A_TIME }, () => this.#read(path)));
+    });
   }
 
   /** Uses a descriptor of its own, because Linux detects a sequential reader by its descriptor. */

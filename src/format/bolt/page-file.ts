@@ -11,8 +11,8 @@ import { Page } from './page.ts';
 /** Size of a run in bytes. It fits the CPU cache of one core, yet is large enough to amortize the system call. */
 const RUN_SIZE = 128 * 1024;
 
-/** Number of runs between two hints to the source that the reader is going through the whole file. */
-const RUNS_PER_HINT = 64;
+/** Numbers of runs between two hints that the reader is going through the whole file. They double, as hints are slow. */
+const [RUNS_PER_HINT_MIN, RUNS_PER_HINT_MAX] = [64, 1024];
 /** Size of the reused buffer for single pages. */
 const PASSING_SIZE = 64 << 10;
 
@@ -47,6 +47,7 @@ export class PageFile {
   #runFirst = 0;
   #runCount = 0;
   #loadedRuns = 0;
+  #nextHint = RUNS_PER_HINT_MIN;
   #long = bufferOf(0);
   #passing: Buffer | undefined;
 
@@ -81,7 +82,9 @@ export class PageFile {
     } catch {
       this.#runCount = 0;
     }
-    if (++this.#loadedRuns % RUNS_PER_HINT === 0) this.source.readAhead?.();
+    if (++this.#loadedRuns < this.#nextHint) return;
+    this.#nextHint += Math.min(this.#nextHint, RUNS_PER_HINT_MAX);
+    this.source.readAhead?.();
   }
 
   /**

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { readdirSync, readlinkSync, writeFileSync } from 'node:fs';
+import { open } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { ReadAhead } from '../../../src/base/fs/read-ahead.ts';
@@ -30,6 +31,15 @@ test('closes its descriptor at the end of the file or when stopped', { skip }, a
     await stopped.done;
     assert.equal(isOpen(path), false);
   }
+});
+
+test('reads a file once for all its readers', async (t) => {
+  const path = join(scratch(t), 'file');
+  writeFileSync(path, Buffer.alloc(MB));
+  await using file = await open(path);
+  const readv = t.mock.method(Object.getPrototypeOf(file) as typeof file, 'readv');
+  await Promise.all([new ReadAhead(path, MB).done, new ReadAhead(path, MB).done]);
+  assert.equal(readv.mock.callCount(), 1);
 });
 
 test('ignores a missing or truncated file', async (t) => {

@@ -172,14 +172,16 @@ test('rejects pages and overflow outside the database or the file', () => {
   );
 });
 
-test('hints at read-ahead only after many runs', () => {
+test('hints at read-ahead only after many runs, and then less often', () => {
   let hints = 0;
   const source = Object.assign(new MemorySource(manyPages()), { readAhead: () => void hints++ });
   const pages = new PageFile(source, 1024, 442);
   for (let id = 2; id < 12; id++) pages.loadRun(id, id + 127);
   assert.equal(hints, 0);
   for (let id = 12; id < 202; id++) pages.loadRun(id, id + 127);
-  assert.equal(hints, 3);
+  assert.equal(hints, 2);
+  for (let run = 200; run < 4096; run++) pages.loadRun(2, 2);
+  assert.equal(hints, 8);
 });
 
 test('a page of read outlasts later passing reads', () => {
