@@ -1,4 +1,5 @@
 /** The table `member`: the commands of a disaster on a member that was written as Kubernetes writes, in wall seconds. */
+import { execFileSync } from 'node:child_process';
 import { cpSync, existsSync, mkdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { type Build, program } from '../oracle/cache.ts';
@@ -65,6 +66,20 @@ function etcdkit(root: string, args: string[], exitCode = 0): BenchCommand {
   return { label, file: process.execPath, args: [join(root, 'bin', 'etcdkit.js'), ...args], exitCode };
 }
 
+/** Returns the key of an object. One that was last written below the compaction costs more than a recent one. */
+function findOldKey(root: string, backup: string): string {
+  const { file, args } = etcdkit(root, [
+    'kv',
+    'get',
+    backup,
+    '/registry/pods/',
+    '--prefix',
+    '--keys-only',
+    '--limit=1',
+  ]);
+  return execFileSync(file, args, { encoding: 'utf8' }).trim();
+}
+
 /** Returns the rows. `single` is the directory of a cluster of one member. */
 function rowsOf(places: MemberPlaces, options: TableOptions, single: string): Row[] {
   const { out, copy, prepared } = commandsOf(places, options);
@@ -119,7 +134,7 @@ function rowsOf(places: MemberPlaces, options: TableOptions, single: string): Ro
   const point = `--until=${compactedRevision(healthy, earlier)}`;
   const latest = join(places.members, 'latest.db');
   const others: Array<[name: string, args: string[], exitCode?: number]> = [
-    ['bundle create', ['bundle', 'create', healthy, '-o', `${output}.tar.zst`]],
+    ['bundle create', ['bundle', 'create', healthy, '-o', `${output}.tar.gz`]],
     ['db iterate-bucket', ['db', 'iterate-bucket', latest, 'key']],
     ['drill', ['drill', latest]],
     ['k8s deleted', ['k8s', 'deleted', earlier, healthy]],
@@ -144,7 +159,7 @@ function rowsOf(places: MemberPlaces, options: TableOptions, single: string): Ro
     etcdutl(THEIR_DEFRAG, '3.6', ['defrag', '--data-dir', copy], healthy),
     {
       name: 'kv get of one key',
-      command: reading([healthy], ['kv', 'get', healthy, 'compact_rev_key']),
+      command: reading([healthy], ['kv', 'get', healthy, findOldKey(places.root, earlier)]),
       target: readerTarget,
     },
     { name: 'member ls', command: reading([healthy], ['member', 'ls', healthy]), target: readerTarget },
