@@ -153,6 +153,7 @@ export const CODES = {
   'backup.split': ['call', 'the endpoints belong to different histories'],
   'backup.included': ['call', 'the backup is stored without some of the files to include'],
   'backup.unencrypted': ['call', 'S3 has not confirmed the server-side encryption of the backup'],
+  'backup.logins': ['call', 'the WAL holds the tokens of logins, and would not be encrypted'],
   'backup.altered': ['file', 'the size or the digest of a stored backup contradicts its name'],
   'backup.unchecked': ['call', 'the name of a backup has no digest to compare'],
   'backup.choice': ['call', 'the names in a folder do not show which backups to use'],

@@ -9,7 +9,9 @@ export type { HostOptions } from './host/find.ts';
 export type { OptionalHostOptions } from './host/options.ts';
 
 export { backup } from './commands/backup/command.ts';
-export type { BackupOptions, BackupResult } from './commands/backup/backup.ts';
+export type { BackupOptions } from './commands/backup/backup.ts';
+export type { FollowStatus } from './commands/backup/follow/types.ts';
+export type { BackupResult } from './commands/backup/take.ts';
 export { backupLs } from './commands/backup/ls-command.ts';
 export type { BackupLsOptions, BackupLsResult } from './commands/backup/list.ts';
 export type { ListedFall, ListedSeries, ListedSeriesBackup } from './commands/backup/listed-series.ts';

@@ -27,6 +27,8 @@ export interface BackupName {
   source: string | undefined;
   revision: number;
   keyCount: number;
+  /** Its consistent index. Only `backup --follow` records it. */
+  index?: number | undefined;
   /** The rules of its run, as `formatRules` writes them. Empty if it had none, and before version 3. */
   rules: string;
   /** Undefined before version 3. */
@@ -39,19 +41,22 @@ export const NAME_START = 'etcd-';
 /** The end of the name of a backup that has not passed its checks. */
 export const FAILED_SUFFIX = /\.(?:damaged|unchecked)$/;
 const DIGEST_DIGITS = 8;
-const SOURCE = /[\w.-]{1,63}/.source;
+export const SOURCE = /[\w.-]{1,63}/.source;
 
 /** The part of a name from the revision to the extension. Before version 3, the digest is a random number. */
 export const NAME_FIGURES = [
-  /-r(?<revision>\d+)-k(?<keys>\d+)/.source,
-  /(?:(?:-(?<rules>(?:[ndwm]\d+)+))?-s(?<size>\d+))?/.source,
+  /-r(?<revision>\d+)-k(?<keys>\d+)(?:-i(?<index>\d+))?/.source,
+  /(?:(?:-(?<rules>(?:[npdwm]\d+)+))?-s(?<size>\d+))?/.source,
   /-(?<digest>[0-9a-f]{8})(?:-(?<shortfall>incomplete|unencrypted))?/.source,
 ].join('');
 
+/** The time and the cluster, with which the names of backups and of pieces begin. */
+export const NAME_HEAD = /^etcd-(\d{4})(\d\d)(\d\dT\d\d)(\d\d)(\d\d\.\d{3}Z)-(?<cluster>[0-9a-f]{16})/.source;
+
 const NAME = new RegExp(
   [
-    /^etcd-(\d{4})(\d\d)(\d\dT\d\d)(\d\d)(\d\d\.\d{3}Z)/.source,
-    `-(?<cluster>[0-9a-f]{16})(?:-(?<source>${SOURCE}))?`,
+    NAME_HEAD,
+    `(?:-(?<source>${SOURCE}))?`,
     NAME_FIGURES,
     /(?<extension>\.db\.(?:gz|zst)|\.(?:db|tar)\.(?:gz|zst)\.age)(?:\.(?<failed>damaged|unchecked))?$/.source,
   ].join(''),
@@ -67,12 +72,25 @@ export const isUsable = ({ mark }: Pick<BackupName, 'mark'>): boolean =>
 /** Returns the digest of a name, from the SHA-256 of the file. */
 export const shortenDigest = (sha256: Uint8Array): string => sha256.toHex().slice(0, DIGEST_DIGITS);
 
-export function formatBackupName(backup: BackupName & { source: string; seal: Seal }): string {
-  const { timeMs, clusterId, source, revision, keyCount, rules, seal, extension, mark } = backup;
+export function formatNameStart({
+  timeMs,
+  clusterId,
+  source,
+}: Pick<BackupName, 'timeMs' | 'clusterId'> & { source: string }): string {
   const time = new Date(timeMs).toISOString().replaceAll(/[-:]/g, '');
-  const cluster = clusterId.toString(16).padStart(16, '0');
-  const figures = [`r${revision}`, `k${keyCount}`, rules, `s${seal.sizeBytes}`, seal.digest].filter(Boolean);
-  const stem = NAME_START + [time, cluster, source, ...figures].join('-');
+  return NAME_START + [time, clusterId.toString(16).padStart(16, '0'), source].join('-');
+}
+
+/** Returns the time in a match of {@link NAME_HEAD}, or NaN. */
+export function parseNameTime([, year, month, dayAndHour, minute, second]: RegExpExecArray): number {
+  return Date.parse(`${year}-${month}-${dayAndHour}:${minute}:${second}`);
+}
+
+export function formatBackupName(backup: BackupName & { source: string; seal: Seal }): string {
+  const { revision, keyCount, index, rules, seal, extension, mark } = backup;
+  const position = [`r${revision}`, `k${keyCount}`, index === undefined ? '' : `i${index}`];
+  const parts = [formatNameStart(backup), ...position, rules, `s${seal.sizeBytes}`, seal.digest];
+  const stem = parts.filter(Boolean).join('-');
   if (mark === 'good') return `${stem}${extension}`;
   // A backup that can be restored keeps its extension.
   return isUsable(backup) ? `${stem}-${mark}${extension}` : `${stem}${extension}.${mark}`;
@@ -82,14 +100,14 @@ export function formatBackupName(backup: BackupName & { source: string; seal: Se
 export function parseBackupName(name: string): BackupName | undefined {
   const match = NAME.exec(name);
   if (!match) return undefined;
-  const [, year, month, dayAndHour, minute, second] = match;
-  const timeMs = Date.parse(`${year}-${month}-${dayAndHour}:${minute}:${second}`);
+  const timeMs = parseNameTime(match);
   if (Number.isNaN(timeMs)) return undefined;
   const {
     cluster,
     source,
     revision,
     keys,
+    index,
     rules = '',
     size,
     digest,
@@ -103,6 +121,7 @@ export function parseBackupName(name: string): BackupName | undefined {
     source,
     revision: Number(revision),
     keyCount: Number(keys),
+    ...(index !== undefined && { index: Number(index) }),
     rules,
     seal: size === undefined ? undefined : { sizeBytes: Number(size), digest: digest! },
     extension: extension as BackupName['extension'],

@@ -10,7 +10,7 @@ const WEEK_START_MS = -3 * DAY_MS;
 
 /** The rules of retention. A backup stays if any rule keeps it. Without a rule, all stay. */
 export interface RetentionRules {
-  /** Number of newest backups to keep, including the new one. */
+  /** Number of newest backups to keep, including the new one. Of `follow`, all backups of this many periods stay. */
   keep?: number | undefined;
   /** Number of days of which the first backup stays. Only days with a backup count, in UTC. */
   keepDaily?: number | undefined;
@@ -18,6 +18,12 @@ export interface RetentionRules {
   keepWeekly?: number | undefined;
   /** The same for months. */
   keepMonthly?: number | undefined;
+}
+
+/** The rules of one run. */
+export interface RunRules extends RetentionRules {
+  /** The time between two backups of `follow`. */
+  periodSeconds?: number | undefined;
 }
 
 /** The reason why a backup stays. */
@@ -51,12 +57,11 @@ interface Rule {
   /** Its mark in the name of a backup. */
   letter: string;
   reason: KeepReason;
-  periodOf: (timeMs: number, index: number) => number;
+  periodOf: (timeMs: number) => number;
 }
 
-/** Each rule keeps the first backup of its newest periods. For `keep`, each backup is a period. */
+/** Each of these rules keeps the first backup of its newest periods. */
 const RULES: readonly Rule[] = [
-  { key: 'keep', letter: 'n', reason: 'last', periodOf: (_, index) => index },
   { key: 'keepDaily', letter: 'd', reason: 'daily', periodOf: (timeMs) => Math.floor(timeMs / DAY_MS) },
   {
     key: 'keepWeekly',
@@ -84,11 +89,37 @@ const RANKS: Record<BackupMark, number> = {
 const isGood = ({ mark }: StoredBackup): boolean => mark === 'good';
 
 /** Returns the rules as the name of a backup has them, such as `n7d14`. It is empty if there is none. */
-export function formatRules(rules: RetentionRules): string {
-  return RULES.map(({ key, letter }) => (rules[key] === undefined ? '' : `${letter}${rules[key]}`)).join('');
+export function formatRules(rules: RunRules): string {
+  const fields = [
+    { key: 'keep', letter: 'n' } as const,
+    ...RULES,
+    { key: 'periodSeconds', letter: 'p' } as const,
+  ];
+  return fields.map(({ key, letter }) => (rules[key] === undefined ? '' : `${letter}${rules[key]}`)).join('');
 }
 
-export function planRetention(series: Series, rules: RetentionRules, scope: RetentionScope): Retention {
+const readCount = ({ rules }: StoredBackup, letter: 'n' | 'p'): number =>
+  Number(new RegExp(`${letter}(\\d+)`).exec(rules)?.[1] ?? 0);
+
+/**
+ * Returns the backups of the last `keep` periods. A backup without a period is one by itself. In the scope `own`, each
+ * backup counts by the `keep` that it was stored under.
+ */
+export function listRecent<T extends StoredBackup>(
+  backups: readonly T[],
+  { keep = 0, scope }: RetentionRules & { scope: RetentionScope },
+): T[] {
+  const findPeriod = (backup: T): string => {
+    const periodMs = readCount(backup, 'p') * 1000;
+    return periodMs > 0 ? `${periodMs} ${Math.floor(backup.timeMs / periodMs)}` : backup.path;
+  };
+  const periods = [...Map.groupBy(backups, findPeriod).values()];
+  return periods.flatMap((period, at) =>
+    period.filter((backup) => periods.length - at <= (scope === 'own' ? readCount(backup, 'n') : keep)),
+  );
+}
+
+export function planRetention(series: Series, rules: RunRules, scope: RetentionScope): Retention {
   const reasons: Retention = new Map(series.backups.map((backup) => [backup, []]));
   const keep: Keep = (reason, backups) => {
     for (const backup of new Set(backups)) if (backup) reasons.get(backup)!.push(reason);
@@ -124,6 +155,7 @@ function applyRules(backups: readonly StoredBackup[], rules: RetentionRules, kee
   for (const rank of new Set(backups.map(({ mark }) => RANKS[mark]))) {
     const hasRank = ({ mark }: StoredBackup): boolean => RANKS[mark] === rank;
     const competing = backups.filter(({ mark }) => RANKS[mark] <= rank);
+    keep('last', listRecent(competing, { ...rules, scope: 'all' }).filter(hasRank));
     for (const rule of RULES)
       keep(rule.reason, selectFirstOfPeriods(competing, rule, rules[rule.key] ?? 0).filter(hasRank));
   }
@@ -138,7 +170,7 @@ function selectFirstOfPeriods(
   count: number,
 ): StoredBackup[] {
   if (count === 0) return [];
-  const periods = [...Map.groupBy(backups, ({ timeMs }, index) => periodOf(timeMs, index)).values()];
+  const periods = [...Map.groupBy(backups, ({ timeMs }) => periodOf(timeMs)).values()];
   return periods
     .slice(-count)
     .flatMap((period) => [...Map.groupBy(period, ({ clusterId }) => clusterId).values()])

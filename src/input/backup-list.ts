@@ -11,7 +11,9 @@ import { containerOf } from '../format/archive/container.ts';
 import { MEMBER_DIRECTORY } from '../format/datadir.ts';
 import { isBackup } from '../datadir/locate.ts';
 import { recogniseWal } from '../datadir/paths.ts';
+import { parseBackupName } from '../backups/name.ts';
 import { listOlder } from '../backups/newest.ts';
+import { PIECES_FOLDER } from '../backups/piece-name.ts';
 import type { Context } from '../context.ts';
 import { describeLostRun, findRunNames, holdsRun, isRunOfLayout } from './dated-subfolders.ts';
 import { childPath, type FolderEntry } from './folder-entry.ts';
@@ -68,6 +70,8 @@ export interface BackupList {
   /** The backups that the option `newest` has left out. */
   older?: ListedBackup[];
   skipped: SkippedFile[];
+  /** Whether the folder has the pieces of `backup --follow`. */
+  hasPieces?: boolean;
   /** The reason why S3 could not be listed. */
   error?: ToolError;
 }
@@ -214,6 +218,7 @@ async function addFolder(
     const known = findSkipReason([name, [...parents, name].join('/'), path], layout, walk.isExcluded);
     const reason = reasonToSkip(name);
     if (known !== undefined) list.skipped.push({ path, reason: known, isKnown: true });
+    else if (entry.isDirectory && holdsPieces(name, folder)) list.hasPieces = true;
     else if (entry.isDirectory) directories.push(entry);
     else if (reason) list.skipped.push({ path, reason });
     else {
@@ -253,6 +258,11 @@ async function addFolder(
       else list.skipped.push({ path, reason: 'directory' });
     }
   }
+}
+
+/** Returns whether a subfolder is that of `backup --follow`. */
+export function holdsPieces(name: string, { entries }: Pick<Folder, 'entries'>): boolean {
+  return name === PIECES_FOLDER && entries.some((entry) => parseBackupName(entry.name)?.index !== undefined);
 }
 
 /** Adds a dated subfolder. One without a backup is a run that has failed, unless the operator has excluded its files. */

@@ -251,6 +251,8 @@ export class OpenedInput implements Disposable {
   readonly includedFiles: IncludedFiles;
   /** A sentence on the deltas of gardener that continue this backup. */
   laterDeltas: string | undefined;
+  /** Whether it is a directory of WAL segments that were stored by `backup --follow`. */
+  isOfPieces = false;
   /** The WAL directory from the options, resolved within the archive if it lies there. */
   readonly walDir: string | undefined;
   /** The bbolt file that is read instead of a LevelDB. */

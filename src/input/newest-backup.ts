@@ -16,6 +16,9 @@ const REFUSALS = {
 
 export type FolderUse = keyof typeof REFUSALS;
 
+export const isRefused = (kind: Doubt['kind'], use: FolderUse): boolean =>
+  REFUSALS[use].some((refused) => refused === kind);
+
 interface NewestBackup {
   path: string;
   /** Number of backups in the folder. */
@@ -37,8 +40,7 @@ export function assertChosen(
   use: FolderUse,
   alternative = '',
 ): void {
-  const refused: ReadonlyArray<Doubt['kind']> = REFUSALS[use];
-  const doubt = doubts.find(({ kind }) => refused.includes(kind));
+  const doubt = doubts.find(({ kind }) => isRefused(kind, use));
   if (!doubt) return;
   throw new RefusedError('backup.choice', `cannot choose a backup in ${folder}: ${doubt.text}`, {
     hint: `pass one backup instead of the folder${alternative}`,

@@ -1,11 +1,14 @@
 /** Answers questions about an operand without opening it. A stream has none of the properties of a local file. */
 import { existsSync, realpathSync, type Stats, statSync } from 'node:fs';
-import { dirname, resolve } from 'node:path';
+import { dirname, join, resolve } from 'node:path';
+import { isNamedAsBackup } from '../backups/layouts.ts';
+import { PIECES_FOLDER } from '../backups/piece-name.ts';
 import { isDirectory, isFile } from '../base/fs/directory.ts';
 import { isLockedByOther } from '../base/fs/lock.ts';
 import { RefusedError } from '../errors.ts';
 import { locateDatabase, findLevelDatabase, levelLockPath } from '../datadir/locate.ts';
 import { splitArchivePath } from './archive.ts';
+import { isS3Url } from './s3/url.ts';
 import { toLocalPath, findStreamSource } from './sources.ts';
 
 /** Returns whether the operand names an existing local file or directory. */
@@ -17,6 +20,11 @@ export function existsLocally(operand: string): boolean {
 export function isLocalDirectory(operand: string): boolean {
   const path = toLocalPath(operand);
   return path !== undefined && isDirectory(path);
+}
+
+/** Returns false if the operand is certainly not a destination of `backup --follow`. */
+export function mayHavePieces(operand: string): boolean {
+  return isS3Url(operand) ? !isNamedAsBackup(operand) : isLocalDirectory(join(operand, PIECES_FOLDER));
 }
 
 /** Returns whether two operands name the same existing file or directory, or the same stream. */

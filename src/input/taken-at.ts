@@ -10,7 +10,9 @@ const MINUTE_MS = 60_000;
  * Returns the time in the name of a backup, or −Infinity if it has none. The modification time does not count, because
  * a copy renews it. A member has no such limit, because it may have been idle since its last write.
  */
-export function readTakenAtMs({ name, isUnpacked, path }: OpenedInput): number {
+export function readTakenAtMs({ name, isUnpacked, isOfPieces, path }: OpenedInput): number {
+  // The job can have stopped before the cluster did.
+  if (isOfPieces) return -Infinity;
   if (isDirectory(name) || (!isUnpacked && isInUse(path))) return Infinity;
   const timeMs = timeInName(name);
   if (Number.isNaN(timeMs)) return -Infinity;

@@ -31,8 +31,10 @@ import { hasDatabaseRemains } from '../input/file-cause.ts';
 import type { OpenedInput } from '../input/input.ts';
 import { isNamedAsText } from '../backups/layouts.ts';
 import { listMemberFiles, mayHoldData } from '../input/member-files.ts';
+import { type JoinedPieces, joinPiecesSince, readDestination } from '../input/pieces.ts';
 import { readTakenAtMs } from '../input/taken-at.ts';
 import { isS3Url } from '../input/s3/url.ts';
+import type { EffectiveWal } from '../datadir/effective-wal.ts';
 import { schemaOfView } from '../datadir/schema-reader.ts';
 import { OutputFile } from '../output/file.ts';
 import { type Audit, auditResult } from './audit/audit.ts';
@@ -90,15 +92,7 @@ export async function recover(
   context: Context,
 ): Promise<RecoverReport> {
   context.expectPhases?.(options.output === undefined ? 1 : 3);
-  for (const output of [options.output, options.lost].filter((path) => path !== undefined)) {
-    assertAbsent(output);
-    assertOutside(output, ...paths, ...(options.walDir === undefined ? [] : [options.walDir]));
-  }
-  if (options.lost !== undefined && options.output !== undefined && isSamePath(options.lost, options.output))
-    throw new UsageError(
-      'usage',
-      `the backup and the list of losses cannot both be written to ${options.lost}`,
-    );
+  assertOutputs(paths, options);
   using inputs = disposableList<OpenedInput>();
   const unreadable = new Map<string, ToolError>();
   const lists = (await listInputs(paths, options, context)).map(withInputs);
@@ -148,7 +142,26 @@ export async function recover(
     reasons.push(`${path} may hold data of etcd, so pass it on its own or leave it out with --exclude`);
   if (options.walDir !== undefined && inputs.every((input) => input.isFile))
     inputs.push(await openDamagedInput(options.walDir, {}, context));
-  return await writeRecovery(inputs, { ...options, unreadable: reasons, skipped }, context);
+  using pieces = disposableList<JoinedPieces>();
+  for (const list of lists) {
+    const joined = await joinPiecesSince(await readDestination(list, context), options.until, context);
+    if (joined) pieces.push(joined);
+    reasons.push(...(joined?.unread ?? []).map(({ message }) => message));
+  }
+  const began = performance.now();
+  const all = [...inputs, ...pieces.flatMap(({ wals }) => wals)];
+  using recovery = await openRecovery(all, { ...options, unreadable: reasons, skipped }, context);
+  return await writeRecovery(recovery, { ...options, began }, context);
+}
+
+/** Throws unless the outputs are new files outside of the inputs. */
+export function assertOutputs(paths: readonly string[], { output, lost, walDir }: RecoveryRequest): void {
+  for (const path of [output, lost].filter((given) => given !== undefined)) {
+    assertAbsent(path);
+    assertOutside(path, ...paths, ...(walDir === undefined ? [] : [walDir]));
+  }
+  if (lost !== undefined && output !== undefined && isSamePath(lost, output))
+    throw new UsageError('usage', `the backup and the list of losses cannot both be written to ${lost}`);
 }
 
 async function mayBeInput(path: string, context: Context): Promise<boolean> {
@@ -202,12 +215,16 @@ function isUnreadable(error: unknown): error is ToolError {
   return error instanceof UnsupportedError || (error instanceof CorruptError && affectedBy(error) !== 'path');
 }
 
-interface OpenedOptions extends RecoveryRequest {
+export interface OpenedOptions extends RecoveryRequest {
   /** A sentence for each input that was not opened. */
   unreadable?: readonly string[];
   skipped?: readonly string[];
   /** Returns the error to throw as soon as the verdict is certain to be PARTIAL. */
   refusal?: ((known: KnownLosses, obstacle: CorruptError | undefined) => ToolError) | undefined;
+  /** Whether the inputs end at a point on purpose. */
+  isEarlier?: boolean;
+  /** Returns the losses of a result that only the names of the inputs show. */
+  findLosses?: (reached: { index: number; revision: number }) => Loss[];
 }
 
 /** An audited result that is not written yet. It reads from the inputs until it is disposed of. */
@@ -215,6 +232,9 @@ export interface Recovery extends Disposable {
   report: RecoverReport;
   /** The result, without an origin record of this recovery. */
   rows: BackendView;
+  /** The facts about the inputs, and the WAL that holds the last entry of the result. */
+  facts: InputFacts;
+  wal: EffectiveWal | undefined;
   /** Size of the databases and of the WAL records that were read. */
   inputBytes: number;
   affectedKeys(): Iterable<AffectedKey>;
@@ -232,16 +252,13 @@ export interface Recovery extends Disposable {
   assertUnchanged(): void;
 }
 
-/** Plans the recovery, and writes the files that the options name. */
-async function writeRecovery(
-  inputs: readonly OpenedInput[],
-  options: OpenedOptions,
+/** Writes the files that the options name. `began` is the start time of the recovery. */
+export async function writeRecovery(
+  recovery: Recovery,
+  { lost, output, began }: RecoveryRequest & { began: number },
   context: Context,
 ): Promise<RecoverReport> {
-  const began = performance.now();
-  using recovery = await openRecovery(inputs, options, context);
   const { report } = recovery;
-  const { lost, output } = options;
   using list = lost === undefined ? undefined : stageFile(context.disk, lost, { mode: FILE_MODE });
   if (list) writeLost(render(report.losses, context), recovery.affectedKeys(), list);
   recovery.releaseKeys();
@@ -352,9 +369,12 @@ async function openOneHistory(
     if (verdict === 'PARTIAL' && options.refusal) throw options.refusal(report, plan.obstacle);
     const inputBytes = recoveryInputs.sizeBytes;
     const wals = recoveryInputs.wals.map(({ wal }) => wal);
+    const index = schema.consistentIndex ?? 0;
+    const wal = wals.find((each) => each.termAt(index) !== undefined);
     const write: Recovery['write'] = (staged, command) => {
       const rows = new Overlay(plan.rows);
       const origin = originOfResult(report, audit, { command, earlier: plan.origin });
+      origin.isEarlier ||= options.isEarlier;
       rows.put('meta', Buffer.from(ORIGIN_KEY), encodeOrigin(origin, { ...schema, revision }));
       return writeBackup({ open: () => viewSource(rows, inputBytes), inputBytes }, staged, context);
     };
@@ -362,11 +382,13 @@ async function openOneHistory(
     return {
       report,
       rows: plan.rows,
+      facts,
+      wal,
       inputBytes,
       memberCount: schema.members.length,
       lastIndex: Math.max(0, ...wals.map((wal) => wal.lastIndex)),
       clusterId: wals[0]?.reader.metadata?.clusterId,
-      term: wals.map((wal) => wal.termAt(schema.consistentIndex ?? 0)).find((term) => term !== undefined),
+      term: wal?.termAt(index),
       affectedKeys,
       releaseKeys: plan.releaseKeys,
       write,
@@ -430,7 +452,10 @@ async function planAndAudit(
     ).catch(ignoreDataError);
     if (own && own.plan.revision >= plan.revision && isBounded(own.plan) && isBounded(own.audit)) return own;
   }
-  if (end !== undefined && audit.verdict !== 'PARTIAL')
+  const named =
+    options.findLosses?.({ index: plan.replay?.to ?? plan.base.index ?? 0, revision: plan.revision }) ?? [];
+  audit.losses.unshift(...named);
+  if (end !== undefined && audit.verdict !== 'PARTIAL' && named.length === 0)
     throw new ToolError('mvcc.future', `${until} is in the future: the inputs end at ${end}`);
   if (end !== undefined)
     audit.losses.push({

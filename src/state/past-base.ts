@@ -21,8 +21,8 @@ import { sampleOverlap } from './overlap.ts';
 import { type Misses, peekAtBackup, placePoint, type Span } from './past-search.ts';
 
 export interface Past extends MemberRows, Disposable {
-  /** The backup and its revision. Undefined if the WAL is complete, and needs none. */
-  base: { path: string; revision: number } | undefined;
+  /** The backup, its revision, and whether pieces continue it. Undefined if the WAL is complete, and needs none. */
+  base: { path: string; revision: number; hasPieces: boolean } | undefined;
   /** The files that this backup includes. */
   includedFiles?: OpenedInput['includedFiles'] | undefined;
   /** The point of the request. */
@@ -46,8 +46,8 @@ export interface Search {
   /** Selects the backups whose own history is wanted. The WAL is then not applied. */
   isWanted?: (backup: Span) => boolean;
   own: Span;
-  /** The input if it has a WAL, or a copy if it runs, and that WAL alone. */
-  member: { input: OpenedInput; wal: OpenedInput } | undefined;
+  /** The input, or a copy if it runs, with the WALs that lead to it: the joined pieces, and then its own. */
+  member: { input: OpenedInput; wals: OpenedInput[] } | undefined;
   facts: InputFacts;
   misses: Misses;
   pacer: Pacer;
@@ -88,8 +88,12 @@ export async function tryBase(backup: OpenedInput | undefined, search: Search): 
   const judgement = await judge({ ...planned, point }, backup, search);
   if (backup && judgement.losses.some(({ kind }) => kind === 'history'))
     throw await noteRival(backup, span, search);
-  const base = backup && { path: backup.name, revision: plan.base.revision };
-  const sources = [base?.path ?? [], span.wal && plan.replay ? 'the WAL' : []].flat();
+  const hasPieces = linked !== undefined && search.member!.wals[0]!.isOfPieces;
+  const base = backup && { path: backup.name, revision: plan.base.revision, hasPieces };
+  const sources = [
+    base?.path ?? [],
+    span.wal && plan.replay ? (hasPieces ? 'the pieces' : 'the WAL') : [],
+  ].flat();
   return {
     base,
     includedFiles: backup?.includedFiles,
@@ -117,7 +121,7 @@ async function planLinked(
   { member, own, facts, pacer }: Search,
 ): Promise<Planned | undefined> {
   if (!member) return undefined;
-  const files = await RecoveryInputs.read([member.wal, backup ?? []].flat(), facts);
+  const files = await RecoveryInputs.read([member.wals, backup ?? []].flat(), facts);
   // The database of the input shows which entries are committed, and the rest is cut off below.
   const plan = await planHistory(files, { keepTail: true }, pacer).catch(ignoreDataError);
   const { revision } = own;
@@ -125,10 +129,11 @@ async function planLinked(
   if (!plan || !isOnBase || plan.revision < revision) return undefined;
   const rows = revision < plan.revision ? new AtRevision(plan.rows, revision) : plan.rows;
   const { compactRevision } = plan.base;
+  const { wal } = files.wals.find((each) => each.wal.termAt(plan.base.index! + 1)) ?? files.wals[0]!;
   return {
     plan,
     files,
-    span: { rows, revision, compactRevision, wal: files.wals[0]!.wal, takenAtMs: own.takenAtMs },
+    span: { rows, revision, compactRevision, wal, takenAtMs: own.takenAtMs },
   };
 }
 
@@ -155,7 +160,9 @@ async function judge(
       ? { rows, keepsHistory: true, keepTail: true }
       : { rows: new AtRevision(rows, revision), until: { revision } }),
   };
-  const audit = await auditResult(claim, [member.input, backup ?? []].flat(), { facts, disk });
+  const pieces = member.wals.filter(({ isOfPieces }) => isOfPieces);
+  const inputs = [backup?.name === member.input.name ? [] : member.input, pieces, backup ?? []].flat();
+  const audit = await auditResult(claim, inputs, { facts, disk });
   return new Judgement(audit, (backup ?? member.input).name);
 }
 

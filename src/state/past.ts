@@ -6,6 +6,7 @@ import { isThere } from '../base/fs/directory.ts';
 import { Pacer } from '../base/work/pacer.ts';
 import { ignoreDataError, isDataError } from '../errors.ts';
 import { OpenedInput, openInput } from '../input/input.ts';
+import { findDestination, joinPiecesSince } from '../input/pieces.ts';
 import { openRunningCopy } from '../output/capture/running-copy.ts';
 import { InputFacts } from '../recovery/evidence/facts.ts';
 import type { RevisionRange } from '../recovery/evidence/ranges.ts';
@@ -30,6 +31,8 @@ export interface PastRequest {
   own: Span;
   /** The facts about a stopped member, if all its records were checked. They spare a second check. */
   facts?: InputFacts | undefined;
+  /** The joined pieces of `backups`. */
+  pieces?: OpenedInput[] | undefined;
 }
 
 /**
@@ -38,7 +41,26 @@ export interface PastRequest {
  * of another history holds it.
  */
 export async function findPast(input: OpenedInput, request: PastRequest): Promise<Past> {
-  using held = new DisposableStack();
+  const { context } = input;
+  const destination = await findDestination(request.backups, context);
+  if (!destination) return await searchPast(input, request, new DisposableStack());
+  // The pieces cost more than the input's own WAL, so they come second.
+  const past = await searchPast(input, request, new DisposableStack()).catch(ignoreDataError);
+  if (past?.isProven && (past.point || !request.until)) return past;
+  past?.[Symbol.dispose]();
+  const held = new DisposableStack();
+  const joined = held.use(await joinPiecesSince(destination, request.until, context));
+  const until = request.isWhole ? request.until : (joined?.until ?? request.until);
+  return await searchPast(input, { ...request, until, pieces: joined?.wals }, held);
+}
+
+/** The result takes over `resources`. */
+async function searchPast(
+  input: OpenedInput,
+  request: PastRequest,
+  resources: DisposableStack,
+): Promise<Past> {
+  using held = resources;
   const { search, all, likely, later } = await startSearch(input, request, held);
   const { until, isWhole } = request;
   const hasWal = search.member !== undefined;
@@ -140,16 +162,21 @@ async function startSearch(
   const { signal, progress } = context;
   const pacer = new Pacer({ signal, progress: progress?.('reading the history', { isPreparation: true }) });
   const facts = request.facts ?? held.use(new InputFacts(pacer));
-  let member: Search['member'];
+  const { pieces = [] } = request;
+  let member: Search['member'] = pieces.length > 0 ? { input, wals: pieces } : undefined;
   if (files.walDir !== undefined && isThere(files.walDir)) {
     const stopped = await openStopped(input, held);
-    member = { input: stopped, wal: new OpenedInput(stopped.walFiles.walDir, {}, stopped.context) };
+    member = {
+      input: stopped,
+      wals: [...pieces, new OpenedInput(stopped.walFiles.walDir, {}, stopped.context)],
+    };
   }
-  const wal = member && (await RecoveryInputs.read([member.wal], facts)).wals[0]?.wal;
+  const wal = member && (await RecoveryInputs.read(member.wals.slice(-1), facts)).wals[0]?.wal;
   const clusterId = wal?.reader.metadata?.clusterId;
   const isRestored = wal?.isRestored === true && wal.spans()[0]?.firstIndex === 1;
   const misses = new Misses(input.name, { ...request, hasWal: member !== undefined, isRestored }, pacer);
-  const paths = await listPastBackups({ ...request, clusterId, skipped: input.name }, context);
+  const skipped = pieces.length > 0 ? '' : input.name;
+  const paths = await listPastBackups({ ...request, clusterId, skipped }, context);
   return { search: { ...request, member, facts, misses, pacer, disk: context.disk }, ...paths };
 }
 

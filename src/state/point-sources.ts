@@ -18,6 +18,7 @@ export async function choosePointSources(
   const notice: Context['notice'] = (line, kind) => (kind ? undefined : context.notice?.(line));
   const reading = { until, backups, walDir, takesNewest: true, report: () => {} };
   return await readState(path, reading, { ...context, notice }, async ({ path: chosen, base, input }) => {
+    if (base?.hasPieces) return backups === undefined ? [path] : [backups];
     if (input.walDir === undefined) return [base?.path ?? (backups === undefined ? chosen : path)];
     return base ? [path, base.path] : [path];
   });

@@ -25,6 +25,7 @@ import type { IncludedFiles } from '../input/included-files.ts';
 import { openInputDatabase } from '../output/capture/capture.ts';
 import type { Context } from '../context.ts';
 import { inputDisplayName, type InputOptions, type OpenedInput, openInput } from '../input/input.ts';
+import { mayHavePieces } from '../input/operand.ts';
 import { readTakenAtMs } from '../input/taken-at.ts';
 import { type InputPaths, recognise } from '../datadir/paths.ts';
 import type { BackendView } from '../store/backend/backend.ts';
@@ -42,7 +43,7 @@ import type { ShownPart } from '../recovery/evidence/shown-records.ts';
 import { disposableList } from '../base/closing.ts';
 import { HeldFindings } from './held-findings.ts';
 import type { Judgement } from './judgement.ts';
-import type { JudgedMember } from './member-state.ts';
+import type { JudgedMember, MemberRows } from './member-state.ts';
 import { type Newest, readNewest } from './newest.ts';
 import type { Past } from './past-base.ts';
 import type { PastRequest } from './past.ts';
@@ -211,13 +212,29 @@ export async function readSource<T>(
   context: Context,
   read: (source: OpenedSource) => Promise<T>,
 ): Promise<T> {
+  const mayBeFollowed = options.takesNewest && options.walDir === undefined && mayHavePieces(path);
+  const point = options.until ?? (options.revision ? { revision: options.revision } : undefined);
+  using followed = mayBeFollowed
+    ? await (await import('./followed.ts')).openFollowedRows(path, point, context)
+    : undefined;
+  if (followed) {
+    const revision = point && followed.plan.revision;
+    const { backups = path } = options;
+    const opening = { ...options, until: undefined, revision, backups, isFolder: backups === path };
+    return await readOpenedSource(followed.input, { ...opening, followed: { path, rows: followed } }, read);
+  }
   using input = await openInput(path, options, context);
   const isFolder = options.backups === undefined && input.name !== inputDisplayName(path);
   const backups = isFolder ? path : options.backups;
   return await readOpenedSource(input, { ...options, backups, isFolder }, read);
 }
 
-type OpenedOptions = StateOptions & { isWalIgnored?: boolean; isFolder?: boolean };
+interface OpenedOptions extends StateOptions {
+  isWalIgnored?: boolean;
+  isFolder?: boolean;
+  /** The destination of `backup --follow` that the input is the backup of, and the state that its pieces lead to. */
+  followed?: { path: string; rows: MemberRows };
+}
 
 /**
  * Like `readState`, but for an input that is already open. If `isWalIgnored` is set, only the database of a member is
@@ -249,9 +266,9 @@ async function readOpenedSource<T>(
   read: (source: OpenedSource) => Promise<T>,
 ): Promise<T> {
   const { damage, context } = input;
-  const { report, isWalIgnored } = options;
+  const { report, isWalIgnored, followed } = options;
   const files = isWalIgnored ? recognise(input.files.database) : input.files;
-  const path = isWalIgnored ? context.names.nameOf(files.database) : input.name;
+  const path = isWalIgnored ? context.names.nameOf(files.database) : (followed?.path ?? input.name);
   const isLive = input.isLocked();
   const copy = isLive && !hasDigest(files) ? await openInputDatabase(input) : undefined;
   // A concurrent writer can cause false findings, so they are held back until the input is known to be unchanged.
@@ -259,8 +276,9 @@ async function readOpenedSource<T>(
   const member =
     files.walDir !== undefined && !isLive ? await tryMember(input, options, findings) : undefined;
   using opened = member ?? withoutWal(copy ?? openDatabase(files.database));
-  // The planner has checked the SHA-256 of a member's database.
-  using digest = options.isVerified || member ? undefined : new DigestCheck(opened.database);
+  const planned = member ?? followed?.rows;
+  // The planner has checked the SHA-256 of its databases.
+  using digest = options.isVerified || planned ? undefined : new DigestCheck(opened.database);
   const showsKeys = digest !== undefined && !isLive && !isWalIgnored && options.shown !== NO_KEYS;
   using unsealed = showsKeys ? new UnsealedCheck(opened.database) : undefined;
   using pasts = disposableList<Past>();
@@ -283,7 +301,7 @@ async function readOpenedSource<T>(
   };
   try {
     const databaseName = context.names.nameOf(files.database);
-    const own = readNewest(member ?? opened.database, path, findings.add);
+    const own = readNewest(planned ?? opened.database, path, findings.add);
     const opening = {
       path,
       files,
@@ -293,6 +311,7 @@ async function readOpenedSource<T>(
       checkDigest,
       findings,
       member,
+      planned,
       own,
       pasts,
       states,
@@ -307,7 +326,7 @@ async function readOpenedSource<T>(
     assertSourcesUnchanged();
     damage.forEach(findings.add);
     // Without a state, a loss can be the reason why the point was not found.
-    if (states.length === 0) member?.judgement.listFindings({ revision: Infinity }).forEach(findings.add);
+    if (states.length === 0) planned?.judgement.listFindings({ revision: Infinity }).forEach(findings.add);
     await checkDigest();
     findings.release(report);
     throw findings.first ? inDamaged(error, path) : error;
@@ -318,6 +337,8 @@ interface Opening extends Pick<State, 'path' | 'databaseName' | 'isLive' | 'sett
   files: InputPaths;
   findings: HeldFindings;
   member: JudgedMember | undefined;
+  /** The rows of that member, or of a destination. */
+  planned: MemberRows | undefined;
   own: Newest;
   /** Receives the histories that were found, and the states that were opened. */
   pasts: Past[];
@@ -454,10 +475,11 @@ async function openState(
   options: OpenedOptions,
 ): Promise<State> {
   const { includedFiles, context } = input;
-  const { newest, past, findings, member } = opening;
+  const { newest, past, findings, planned } = opening;
   const { revision: asked = 0, revisionFlag = '--rev', until, backups, walDir, isFolder } = options;
   const { rows: stored, revision: current, compactRevision, database, wal } = newest;
-  const basePath = past?.base?.path;
+  // A backup alone does not lead to a state that needs pieces.
+  const basePath = past?.base?.hasPieces ? undefined : past?.base?.path;
   const path = (isFolder ? basePath : undefined) ?? opening.path;
   const databaseName = basePath ?? opening.databaseName;
   const included = [includedFiles, past?.includedFiles ?? new Map()];
@@ -495,7 +517,7 @@ async function openState(
   const isPast = revision !== 0 && revision < current;
   const isOpenEnded = revision === 0 || (point?.bracket !== undefined && !point.bracket.after);
   const pointRevision = isOpenEnded ? undefined : revision;
-  const judgements: Judgement[] = [past?.judgement ?? [], member?.judgement ?? []].flat();
+  const judgements: Judgement[] = [past?.judgement ?? [], planned?.judgement ?? []].flat();
   const shown = new ShownDamage({
     rows: stored,
     wal,

@@ -16,8 +16,8 @@ type MetricsCall = Pick<CommandCall, 'style' | 'operands' | 'context'> & {
 interface MetricsJob<Result> {
   /** The inputs that the file of metrics must not change. If they are not known yet, `run` passes them to its argument. */
   inputs?: Inputs;
-  /** Does the work, and prints everything but the metrics. */
-  run(assertInputs: (inputs: Inputs) => void): Promise<Result>;
+  /** Does the work, and prints everything but the metrics. A job that goes on passes its current gauges to `publish`. */
+  run(assertInputs: (inputs: Inputs) => void, publish: (gauges: Gauge[]) => Promise<void>): Promise<Result>;
   gauges(result: Result): Gauge[];
   /** Returns the gauges after `run` has thrown, or undefined to write none. */
   failureGauges(error: unknown): Gauge[] | undefined | Promise<Gauge[] | undefined>;
@@ -28,7 +28,11 @@ interface MetricsJob<Result> {
  * each other or an unsuitable path, and the errors of the job.
  */
 export async function runWithMetrics<Result>(call: MetricsCall, job: MetricsJob<Result>): Promise<Result> {
-  if (formatOrMetrics(call) !== 'prometheus') return await job.run(() => {});
+  if (formatOrMetrics(call) !== 'prometheus')
+    return await job.run(
+      () => {},
+      async () => {},
+    );
   const { assertMetricsPath, writeMetricsFile } = await import('../output/metrics-file.ts');
   const { output } = call.flags;
   // Until the inputs are known, a new file could lie in one of them.
@@ -46,11 +50,14 @@ export async function runWithMetrics<Result>(call: MetricsCall, job: MetricsJob<
   };
 
   if (job.inputs) assertInputs(job.inputs);
-  const result = await job.run(assertInputs).catch(async (error: unknown) => {
+  const warn = (error: unknown): void =>
+    writeNotice(`Warning: cannot write the metrics: ${(error as Error).message}`);
+  const publish = (gauges: Gauge[]): Promise<void> => write(gauges).catch(warn);
+  const result = await job.run(assertInputs, publish).catch(async (error: unknown) => {
     try {
       if (isWritable) await write(await job.failureGauges(error));
     } catch (metricsError) {
-      writeNotice(`Warning: cannot write the metrics: ${(metricsError as Error).message}`);
+      warn(metricsError);
     }
     throw error;
   });

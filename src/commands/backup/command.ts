@@ -8,10 +8,11 @@ import { writeNotice, writeReport } from '../../ui/output.ts';
 import { METRICS_FLAGS } from '../../ui/print/metrics.ts';
 import { CONNECTION_FLAGS } from '../../ui/shared-flags.ts';
 import { runWithMetrics } from '../../ui/metrics-job.ts';
-import type { BackupOptions, BackupResult } from './backup.ts';
-import { backupGauges, backupText } from './print.ts';
+import type { BackupOptions } from './backup.ts';
+import { backupGauges, backupText, followGauges } from './print.ts';
 import { pruneCommand, RETENTION_FLAGS } from './retention-flags.ts';
 import { SSE_FLAGS } from './sse.ts';
+import type { BackupResult } from './take.ts';
 
 const FLAGS = {
   ...RETENTION_FLAGS,
@@ -32,6 +33,11 @@ const FLAGS = {
     isVerbatim: true,
     text: 'Store this file or folder too, such as /etc/kubernetes/pki; may be repeated',
   },
+  follow: { kind: 'boolean', text: "Keep running, and also store what the member's WAL commits" },
+  interval: { kind: 'duration', text: 'With --follow, store the new writes this often (default: 10s)' },
+  'backup-interval': { kind: 'duration', text: 'With --follow, take a backup this often (default: 1h)' },
+  'data-dir': { kind: 'text', text: "With --follow, read this data directory (default: this host's)" },
+  'wal-dir': { kind: 'text', text: 'With --follow, read the WAL in this directory' },
   ...SSE_FLAGS,
   ...HOST_FLAGS,
   ...CONNECTION_FLAGS,
@@ -54,6 +60,7 @@ export const backupCommand = defineOperation({
     'To list the backups, run etcdkit backup ls. A folder that is named ls is ./ls.',
     'If the new backup has a lower revision than the previous one, or less than half of its keys, the run exits with 3. No run prunes the backups around the latest such fall, or around the one that lost the most keys. Two jobs can safely run at once.',
     'If a member sends nothing for 5 minutes, or for --timeout, the next endpoint is tried.',
+    'With --follow, it runs on the host of a member until it is stopped. It stores the committed entries of the WAL as pieces, and a backup in each period and after each break in the WAL. --keep then counts periods, and any moment in them can be restored with --until. A cluster with logins needs --encrypt-to.',
     'With --include, the result is a bundle, which needs --encrypt-to. Every command reads it as a backup, and restore --all-members unpacks the files below its output.',
   ],
   operands: { usage: '<destination>', min: 1, max: 1, isNotInput: true, upstream: 'own' },
@@ -62,12 +69,13 @@ export const backupCommand = defineOperation({
   examples: [
     ['backup /var/backups/etcd --keep 14', 'keep the last 14 backups of the etcd of this host'],
     ['backup /var/backups/etcd --keep-daily 14 --keep-monthly 12', 'keep backups by age'],
+    ['backup s3://backups/etcd --follow --keep 24 --keep-daily 14', 'lose only seconds at a total loss'],
     ['backup /var/backups/etcd --endpoints 10.0.0.1:2379,10.0.0.2:2379', 'use a healthy member'],
     ['backup s3://backups/etcd/ --keep 14 --encrypt-to "$PUBLIC_KEY"', 'encrypt, and store in a bucket'],
     ['backup /var/backups/etcd --include /etc/kubernetes/pki --encrypt-to "$PUBLIC_KEY"', 'keep the CAs too'],
     ['backup /var/backups/etcd -w prometheus -o etcdkit-job.prom', 'write metrics for the node exporter'],
   ],
-  callbacks: ['onFailure'],
+  callbacks: ['onFailure', 'onBackup', 'onStatus'],
   load: async () => (await import('./backup.ts')).backup,
   text: resultText,
   run,
@@ -76,7 +84,7 @@ export const backupCommand = defineOperation({
 /**
  * Stores a dated backup in a directory or at an `s3://` prefix, and prunes older ones. Throws `rpc.status`,
  * `backup.unhealthy`, `CorruptError` and `s3.` errors if no good backup was stored. A later error is not thrown, so
- * check `failure`.
+ * check `failure`. With `follow`, it runs until `signal` aborts, and then throws `interrupted`.
  */
 export const backup = backupCommand.call;
 
@@ -94,16 +102,23 @@ async function run(
   call: CommandCall<typeof FLAGS>,
   { perform, print }: CommandSteps<BackupOptions & { fromCommand?: { isCompatible: boolean } }, BackupResult>,
 ): Promise<void> {
-  const { output, quiet, 'write-out': format } = call.flags;
+  const { output, quiet, follow, 'write-out': format } = call.flags;
+  const report = (result: BackupResult): void => {
+    for (const warning of result.warnings) writeNotice(`Warning: ${warning}`);
+    if (format !== 'prometheus') print(result);
+    else if (output !== undefined && !quiet) writeReport(resultText(result, call));
+  };
   let failure: ToolError | undefined;
   await runWithMetrics<BackupResult>(call, {
     inputs: [],
-    async run() {
-      const fromCommand = { isCompatible: call.style.compat !== undefined };
-      const result = await perform({ fromCommand, onFailure: (error) => (failure = error) });
-      for (const warning of result.warnings) writeNotice(`Warning: ${warning}`);
-      if (format !== 'prometheus') print(result);
-      else if (output !== undefined && !quiet) writeReport(resultText(result, call));
+    async run(_, publish) {
+      const result = await perform({
+        fromCommand: { isCompatible: call.style.compat !== undefined },
+        onFailure: (error) => (follow ? writeNotice(`Warning: ${error.message}`) : (failure = error)),
+        onBackup: report,
+        onStatus: (status) => publish(followGauges(status)),
+      });
+      report(result);
       return result;
     },
     gauges: backupGauges,

@@ -25,7 +25,7 @@ import { streamBackup } from '../../output/capture/fetch.ts';
 import { FreePageZeroing } from '../../output/zeroing.ts';
 import { hintSteps } from '../../base/text/step.ts';
 
-interface Fetched extends Pick<BackupName, 'timeMs' | 'revision' | 'keyCount'> {
+interface Fetched extends Pick<BackupName, 'timeMs' | 'revision' | 'keyCount' | 'index'> {
   file: ReceivedFile;
   member: HealthyMember;
   /** The first finding of the check, if it is not a note. */
@@ -111,18 +111,23 @@ async function verifyFetched(
   path: string,
   { member, ...checks }: CheckOptions & { member: HealthyMember },
   { signal, progress }: Context,
-): Promise<Pick<Fetched, 'revision' | 'keyCount' | 'damage' | 'kubernetes' | 'keyFailure'>> {
+): Promise<Pick<Fetched, 'revision' | 'keyCount' | 'index' | 'damage' | 'kubernetes' | 'keyFailure'>> {
   const report = await verify(path, { ...checks, isStrict: true, signal, progress: progress?.('verifying') });
   assertAccessible(report);
   const keyFindings = report.findings.filter(({ code }) => code === 'kube.encrypted');
   const damage = report.findings.find((finding) => countsAsDamage(finding) && !keyFindings.includes(finding));
-  const { revision = member.revision, keys: keyCount = 0, kubernetes } = report.facts;
+  const {
+    revision = member.revision,
+    keys: keyCount = 0,
+    consistentIndex: index = 0,
+    kubernetes,
+  } = report.facts;
   // A gRPC proxy can send each request of one connection to another member.
   if (!damage && revision < member.revision && member.revision > EMPTY_STORE_REVISION) {
     const message = `${member.endpoint} sent revision ${revision}, but its cluster has reached ${member.revision}`;
     throw new ToolError('backup.unhealthy', message);
   }
-  return { revision, keyCount, damage, kubernetes, keyFailure: toKeyFailure(keyFindings) };
+  return { revision, keyCount, index, damage, kubernetes, keyFailure: toKeyFailure(keyFindings) };
 }
 
 function toKeyFailure(findings: readonly Finding[]): ToolError | undefined {

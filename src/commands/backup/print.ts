@@ -5,7 +5,8 @@ import { option, sh, type ShellText } from '../../base/text/shell.ts';
 import { describeNeeds } from '../../check/kube-needs.ts';
 import type { Gauge } from '../../ui/print/metrics.ts';
 import { labeledLine, stepLines } from '../../ui/print/text.ts';
-import type { BackupResult } from './backup.ts';
+import type { FollowStatus } from './follow/types.ts';
+import type { BackupResult } from './take.ts';
 
 export const oldVersionsLine = (): string =>
   labeledLine('versions', 'old versions stay until a lifecycle rule of the bucket expires them');
@@ -49,16 +50,31 @@ function missingPathsLines({ missingPaths, output }: BackupResult): string {
 }
 
 /** `result` is undefined if no good backup was stored. */
-export function backupGauges(result: BackupResult | undefined): Gauge[] {
+export function backupGauges(result: BackupResult | undefined, endMs = Date.now()): Gauge[] {
   const hasRegressed = result && result.failure === 'backup.regressed';
   return [
     ['etcdkit_backup_job_success', 'Whether the job passed.', result !== undefined && !result.failure],
-    ['etcdkit_backup_job_timestamp_seconds', 'Time at which the job ended.', Math.floor(Date.now() / 1000)],
+    ['etcdkit_backup_job_timestamp_seconds', 'Time at which the job ended.', Math.floor(endMs / 1000)],
     ['etcdkit_backup_job_duration_seconds', 'Duration of the job.', result && result.tookMs / 1000],
     ['etcdkit_backup_job_size_bytes', 'Size of the stored backup.', result?.sizeBytes],
     ['etcdkit_backup_job_revision', 'Revision of the stored backup.', result?.revision],
     ['etcdkit_backup_job_regressed', 'Whether the revision or the key count fell.', hasRegressed],
     ['etcdkit_backup_job_kept', 'Number of backups of the series that remain.', result?.keptCount],
     ['etcdkit_backup_job_pruned', 'Number of backups that the job removed.', result?.prunedPaths.length],
+  ];
+}
+
+/** The gauges of the last backup, and those of the pieces. */
+export function followGauges({ lagMs, storesPieces, backup, backupAt, failure }: FollowStatus): Gauge[] {
+  const hasEnded = backupAt !== null || failure !== null;
+  return [
+    ...(hasEnded ? backupGauges(backup ?? undefined, backup ? Date.parse(backupAt!) : undefined) : []),
+    ['etcdkit_follow_lag_seconds', 'Age of the oldest write that may not be stored.', lagMs / 1000],
+    [
+      'etcdkit_follow_timestamp_seconds',
+      'Time at which the lag was measured.',
+      Math.floor(Date.now() / 1000),
+    ],
+    ['etcdkit_follow_stores_pieces', 'Whether the job may store the WAL.', storesPieces],
   ];
 }

@@ -8,6 +8,7 @@ import {
   type Retention,
   type RetentionRules,
 } from '../../backups/retention.ts';
+import { isFollowed } from '../../backups/streams.ts';
 import { listSeriesWarnings } from '../../backups/warnings.ts';
 import { plural } from '../../base/text/humanize.ts';
 import type { Context } from '../../context.ts';
@@ -18,7 +19,7 @@ import type { RunOptions } from '../../ui/options.ts';
 import { openDestination } from './destination.ts';
 import { type ListedSeries, toListedSeries } from './listed-series.ts';
 import { listDestination, toListedFiles } from './listing.ts';
-import { removeBackups } from './removal.ts';
+import { prunePieces, removeBackups } from './removal.ts';
 
 /** The options of `backupPrune`. It needs a rule or a name, and `yes`, `onConfirm` or `dryRun`. */
 export interface BackupPruneOptions extends RunOptions, RetentionRules {
@@ -84,7 +85,13 @@ export async function backupPrune(
     assertStillExpired(expired, await planPruning(folder, options, context));
   }
   const destination = await openDestination(folder, {}, context);
-  const { removedPaths, failure } = await removeBackups(destination, expired, context);
+  const removal = await removeBackups(destination, expired, context);
+  const { removedPaths } = removal;
+  let { failure } = removal;
+  // Without this rule, only the job knows which backups are recent.
+  const scope = options.keep === undefined ? 'own' : 'all';
+  for (const [series] of planned.filter(([{ backups }]) => backups.some(isFollowed)))
+    failure ??= await prunePieces(folder, { series, expired }, { ...options, scope }, context);
   if (failure) {
     const message = `${failure.message}; ${removedPaths.length} of ${plural(expired.length, 'backup')} are removed`;
     throw new ToolError(failure.code, message, { hint: 'run the command again', cause: failure });

@@ -1,6 +1,6 @@
 /** Names a packed backup after its content and its run, and stores it. */
 import { type BackupName, formatBackupName } from '../../backups/name.ts';
-import { formatRules, type RetentionRules } from '../../backups/retention.ts';
+import { formatRules, type RunRules } from '../../backups/retention.ts';
 import { type Extent, extentChunks } from '../../base/fs/chunks.ts';
 import { step } from '../../base/text/step.ts';
 import type { Context } from '../../context.ts';
@@ -14,7 +14,7 @@ interface Storing {
   folder: string;
   destination: BackupDestination;
   name: Omit<BackupName, 'rules' | 'seal'> & { source: string };
-  rules: RetentionRules;
+  rules: RunRules;
   packed: Extent;
   createCheck(path: string): StoredCheck;
 }

@@ -4,6 +4,8 @@ import { type AgeLimit, findBackupTimeMs, findDataTimeMs, isTooOld } from '../..
 import { catalog, CLOCK_SKEW_MS, nameSeries } from '../../backups/catalog.ts';
 import { isNamedAsText } from '../../backups/layouts.ts';
 import { chooseNewest } from '../../backups/newest.ts';
+import { findWay } from '../../backups/route.ts';
+import type { Destination } from '../../backups/streams.ts';
 import { describeShortfall } from '../../backups/warnings.ts';
 import type { KubeNeeds } from '../../check/kube-needs.ts';
 import type { Context } from '../../context.ts';
@@ -16,7 +18,9 @@ import {
   noBackupError,
 } from '../../input/backup-list.ts';
 import { assertChosen } from '../../input/newest-backup.ts';
-import { statInput } from '../../input/operand.ts';
+import { mayHavePieces, statInput } from '../../input/operand.ts';
+import { readDestination } from '../../input/pieces.ts';
+import type { Until } from '../../recovery/evidence/until.ts';
 import { flagText } from '../../ui/flags.ts';
 
 /** The options of `drill` for a folder of backups. */
@@ -52,6 +56,21 @@ export async function chooseBackup(
   for (const warning of [...doubts.map(({ text }) => text), ...describeShortfall(newest.path)])
     context.notice?.(`Warning: ${warning}`);
   return newest;
+}
+
+/** Returns the selected files of a destination of `backup --follow`, if its pieces count for the point. */
+export async function chooseDestination(
+  operand: string,
+  { exclude, source, until }: DrillChoiceOptions & { until: Until | undefined },
+  context: Context,
+): Promise<Destination | undefined> {
+  if (!mayHavePieces(operand)) return undefined;
+  const listed = await listBackups(operand, { exclude }, context);
+  if (!listed.hasPieces) return undefined;
+  const all = await readDestination(source === undefined ? listed : selectSource(listed, source), context);
+  const streams = all!.streams.filter(([first]) => (source ?? first!.source) === first!.source);
+  const destination = { ...all!, streams };
+  return findWay(destination, until) && destination;
 }
 
 function selectSource(list: BackupList, source: string): BackupList {

@@ -20,7 +20,8 @@ import type { Context } from '../../context.ts';
 import type { IncludedFiles } from '../../input/included-files.ts';
 import { ScratchDirectory } from '../../input/scratch-directory.ts';
 import { memberDatabasePath } from '../../datadir/paths.ts';
-import { chooseBackup, type DrillChoiceOptions, judgeAge } from './choice.ts';
+import type { ListedBackup } from '../../input/backup-list.ts';
+import { chooseBackup, chooseDestination, type DrillChoiceOptions, judgeAge } from './choice.ts';
 import { BackupDigest } from './backup-digest.ts';
 import { hashServedKeys, hashStoredKeys } from './key-hash.ts';
 import { CLIENT_URL, makeDrillSocket, PEER_URL, startDrillServer } from './server.ts';
@@ -129,9 +130,12 @@ export async function drill(operand: string, options: DrillOptions, context: Con
     assertOutside(output, operand);
   }
   using socket = makeDrillSocket();
+  const destination = await chooseDestination(operand, { ...options, until }, context);
   const [source] =
-    options.backups === undefined ? await choosePointSources(operand, { until }, context) : [operand];
-  const backup = await chooseBackup(source, options, context);
+    destination || options.backups !== undefined
+      ? [operand]
+      : await choosePointSources(operand, { until }, context);
+  const backup: ListedBackup = destination ? { path: operand } : await chooseBackup(source, options, context);
   const { path } = backup;
   const scratch = output === undefined ? new ScratchDirectory(path) : undefined;
   using _ = onDispose(() => scratch?.remove());
@@ -139,7 +143,9 @@ export async function drill(operand: string, options: DrillOptions, context: Con
 
   const member = { name: MEMBER_NAME, dataDir, initialCluster: INITIAL_CLUSTER };
   const onIncluded = (files: IncludedFiles): void => void (keys ??= findIncludedKeys(files));
-  const restoring = { ...options, ...member, bumpRevision: 0, fromCommand: { isTrial: true, onIncluded } };
+  const onFollowed = ({ timeMs }: { timeMs: number }): void => void (backup.modifiedMs = timeMs);
+  const fromCommand = { isTrial: true, onIncluded, destination, onFollowed };
+  const restoring = { ...options, ...member, bumpRevision: 0, fromCommand };
   using digest = new BackupDigest(path);
   const tapped: Context = { ...context, tapStream: (chunks) => digest.tap(chunks) };
   const [restored, restoreMs] = await timed(() => restoreCommand.callWithin(path, restoring, tapped));
@@ -172,7 +178,7 @@ export async function drill(operand: string, options: DrillOptions, context: Con
   }
   const { origin, verdict } = restored;
   const recoveryNote =
-    verdict && !until
+    verdict && !until && !destination
       ? `rebuilt by a recovery (${verdict.toUpperCase()}), so the input itself may be damaged`
       : undefined;
   const digestNote = DIGEST_NOTES[restored.digest];
@@ -186,7 +192,7 @@ export async function drill(operand: string, options: DrillOptions, context: Con
     verdict: age.isTooOld ? 'too-old' : 'comes-up',
     drilledAt: new Date().toISOString(),
     host: hostname(),
-    sha256: await digest.read(),
+    sha256: destination ? null : await digest.read(),
     backupAt: age.backupAt,
     maxAgeMs: options.maxAge ?? null,
     server: etcd === undefined ? `the bundled server as etcd ${server.version}` : `etcd ${server.version}`,

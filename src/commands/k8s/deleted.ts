@@ -8,6 +8,7 @@ import { parseSince } from '../../recovery/evidence/until-text.ts';
 import { flagText } from '../../ui/flags.ts';
 import type { Warned } from '../../ui/options.ts';
 import { openInput, sharingInputs } from '../../input/input.ts';
+import { findDestination } from '../../input/pieces.ts';
 import { isThere } from '../../base/fs/directory.ts';
 import type { KubeObjects } from '../../inspect/kube/objects.ts';
 import type { State } from '../../state/state.ts';
@@ -80,12 +81,16 @@ export async function k8sDeleted(
     return await read({ objects, selection, encryptionConfig }, source);
   };
   const fromHistory: Reader = (query, source) => readHistory(query, source, { ...options, sinceMs });
-  if (missingFrom === undefined)
-    return await readObjects(path, options, sharing, (objects) => select(objects, fromHistory));
+  const point = sinceMs === undefined ? undefined : { timeMs: sinceMs };
+  const opening = { ...options, backups: path, history: { since: point } };
+  if (missingFrom === undefined) {
+    const read = (objects: KubeObjects): Promise<K8sDeletedResult> => select(objects, fromHistory);
+    const hasPieces = point !== undefined && (await findDestination(path, sharing)) !== undefined;
+    const result = hasPieces ? await readObjects(path, opening, sharing, read).catch(ignoreGap) : undefined;
+    return result ?? (await readObjects(path, options, sharing, read));
+  }
 
   if (await hasWal(missingFrom, options, sharing)) {
-    const point = sinceMs === undefined ? undefined : { timeMs: sinceMs };
-    const opening = { ...options, backups: path, history: { since: point } };
     const result = await readObjects(missingFrom, opening, sharing, async (objects) =>
       sinceBackup(await select(objects, fromHistory), objects.state),
     ).catch(ignoreGap);
@@ -104,6 +109,7 @@ export async function k8sDeleted(
 type Reader = (query: DeletionQuery, source: CommandSource) => Promise<K8sDeletedResult>;
 
 async function hasWal(path: string, { walDir }: MissingOptions, context: Context): Promise<boolean> {
+  if (await findDestination(path, context)) return true;
   using input = await openInput(path, { walDir, takesNewest: true }, { ...context, notice: () => {} });
   return input.files.walDir !== undefined && isThere(input.files.walDir);
 }

@@ -2,12 +2,14 @@
 import type { Flags } from '../../ui/flags.ts';
 import { defineOperation } from '../../ui/operation.ts';
 import { repeatCommand } from '../../ui/repeat.ts';
+import { SHARED_FLAGS } from '../../ui/shared-flags.ts';
 import { INSTALL_FLAGS, openDialogue, PLAN_FLAGS } from './plan-command.ts';
 import { controlPlanText, restoreResultText } from './plan-text.ts';
 import type { MemberRestorePlan } from './types.ts';
 
 const FLAGS = {
   backup: { kind: 'text', position: 0, text: 'The backup to restore' },
+  until: SHARED_FLAGS.until,
   ...PLAN_FLAGS,
   stopped: { kind: 'list', text: 'The receipt that member stop has printed on another host' },
   gone: INSTALL_FLAGS.gone,
@@ -22,7 +24,7 @@ export const memberRestoreCommand = defineOperation({
   name: 'member restore',
   summary: 'Make this host the first member of a restored cluster',
   detail: [
-    "Restores a backup, or the newest of a folder. Without one, it rescues this host's own data after a lost quorum. Works for a static pod and a systemd unit. Run it as root.",
+    "Restores a backup, or the newest state of a folder, or that of --until. Without one, it rescues this host's own data after a lost quorum. Works for a static pod and a systemd unit. Run it as root.",
     'Each other old member needs --stopped with the receipt of member stop, or --gone. Until then, the command checks the input, changes nothing, prints those steps, and exits with 4.',
     'A rescue refuses unless it has the last write of each receipt. The old data is kept as member.old-TIME, and a second run continues an interrupted one. At the end, it prints the command with which each other host joins.',
   ],
@@ -30,6 +32,7 @@ export const memberRestoreCommand = defineOperation({
   flags: FLAGS,
   examples: [
     ['member restore /var/backups/etcd', 'check the newest backup, and print the steps'],
+    ['member restore s3://backups/etcd --until 13:59', 'go back to a moment of backup --follow'],
     ['member restore --stopped "$RECEIPT" --gone cp3', 'rescue this member; the host of cp3 is lost'],
   ],
   callbacks: ['onPlan', 'onConfirm', 'onStep'],

@@ -24,6 +24,8 @@ import { placeReceipt } from './stopped-members.ts';
 export interface DataRequest {
   /** A backup, or else the data of this host. */
   input: string | OldFiles;
+  /** The point of that backup, as `--until` takes it. */
+  until: string | undefined;
   receipts: readonly Receipt[];
   acceptLoss: boolean | undefined;
   isDryRun: boolean;
@@ -52,7 +54,7 @@ export async function restoreAlone(
   request: DataRequest,
   context: Context,
 ): Promise<RestoredData> {
-  const { input, receipts, acceptLoss, isDryRun } = request;
+  const { input, until, receipts, acceptLoss, isDryRun } = request;
   const { facts } = member.model;
   const { name, peerUrls, minor } = facts.settings;
   using copy = typeof input === 'object' && facts.isRunning ? await copyRunning(input, context) : undefined;
@@ -70,6 +72,7 @@ export async function restoreAlone(
       sourceWalDir: files && findSeparateWal(files),
       keepTail: files !== undefined || findMemberDir(input as string) !== undefined,
       owner: owner && `${owner.uid}:${owner.gid}`,
+      until,
       acceptLoss,
       dryRun: isDryRun,
       fromCommand: {

@@ -14,7 +14,10 @@ import { describeLeasedKeys } from '../../check/leases.ts';
 import type { Context } from '../../context.ts';
 import type { SourceRecord } from '../../datadir/source-record.ts';
 import { readMemberSummary } from '../../datadir/summary.ts';
-import { RefusedError } from '../../errors.ts';
+import { RefusedError, UsageError } from '../../errors.ts';
+import { formatUntil } from '../../recovery/evidence/until-text.ts';
+import { flagText } from '../../ui/flags.ts';
+import { readUntil } from '../../ui/until.ts';
 import type { Member } from '../../format/proto/member-json.ts';
 import { describeOtherCa, hasOtherCa, readApiServerKeys } from '../../host/api-server-files.ts';
 import { KEPT_PREFIX } from '../../host/doctor/gather/nearby.ts';
@@ -74,8 +77,10 @@ class Restoration {
   readonly #member: LocalMember;
   readonly #options: Options;
   readonly #context: Context;
-  /** The backup, as the records name it. */
-  readonly #path: string | undefined;
+  /** The backup and its point, as the records name them. */
+  readonly #source: string;
+  /** The point. A time is absolute, so that the plan and the run mean the same one. */
+  readonly #until: string | undefined;
   #accounts: Accounts = { stopped: [], missing: [], goneNames: [] };
   #oldPeers: readonly Member[] = [];
   /** The dry run of the plan. A confirmation does not repeat it. */
@@ -87,7 +92,11 @@ class Restoration {
     this.#member = member;
     this.#options = options;
     this.#context = context;
-    this.#path = backup !== undefined && isThere(backup) ? resolve(backup) : backup;
+    const until = readUntil(options, context.notice);
+    if (until && backup === undefined) throw new UsageError('usage', `${flagText('until')} needs a backup`);
+    this.#until = until && formatUntil(until);
+    const path = backup !== undefined && isThere(backup) ? resolve(backup) : backup;
+    this.#source = [path, this.#until].filter(Boolean).join(' until ');
   }
 
   lock(): Promise<Disposable | undefined> {
@@ -107,7 +116,7 @@ class Restoration {
     const receipts = new Set(this.#options.stopped?.map((word) => word.trim()));
     const isUnfinished = isExpectedData(facts) && facts.host.stop!.purpose === 'install';
     const hasSameReceipts = receipts.size > 0 && awaited.every(({ receipt }) => receipts.has(receipt));
-    if (source !== (this.#path ?? '') || !(isUnfinished || (hasSameReceipts && awaited.length > 0)))
+    if (source !== this.#source || !(isUnfinished || (hasSameReceipts && awaited.length > 0)))
       return undefined;
     await member.look({ further: awaited.flatMap(({ peerUrls }) => peerUrls) });
     const unjoined = listUnjoined(awaited, member.model.members);
@@ -197,7 +206,7 @@ class Restoration {
     const { stopped = [], acceptLoss } = this.#options;
     return restoreAlone(
       this.#member,
-      { input, receipts: stopped.map(parseReceipt), acceptLoss, isDryRun },
+      { input, until: this.#until, receipts: stopped.map(parseReceipt), acceptLoss, isDryRun },
       this.#context,
     );
   }
@@ -261,6 +270,7 @@ class Restoration {
   #repeat(): ShellText {
     const { fromCommand, backup, stopped = [], gone = [] } = this.#options;
     const flags = [
+      ...(this.#until === undefined ? [] : [option('until', this.#until)]),
       ...stopped.map((word) => option('stopped', word)),
       ...gone.map((name) => option('gone', name)),
     ];
@@ -309,7 +319,7 @@ class Restoration {
       receipt,
       needsPeer,
     }));
-    const restore = { source: this.#path ?? '', awaited, oldUrls: this.#oldUrls };
+    const restore = { source: this.#source, awaited, oldUrls: this.#oldUrls };
     const installation = new Installation(
       member,
       restored,

@@ -100,6 +100,8 @@ export interface MemberInstallResult extends MemberControlPlan, MemberOutcome {}
 export interface MemberRestoreOptions extends MemberChangeOptions<MemberRestorePlan> {
   /** A backup, a folder or an `s3://` prefix. Without one, the data of this host is rescued. */
   backup?: string | undefined;
+  /** The point of `backup` to restore: a revision, a time, `index:N` or `before-delete:KEY`. */
+  until?: string | number | Date | undefined;
   /** The receipts of `memberStop` on the other hosts. */
   stopped?: readonly string[] | undefined;
   /** Names, ids or peer URLs of the old members that are down for good. */

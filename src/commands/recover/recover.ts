@@ -11,6 +11,7 @@ import type { RunOptions } from '../../ui/options.ts';
 import { assertPointFor, readUntil } from '../../ui/until.ts';
 import type { RecoveryBaseKind } from '../../recovery/evidence/claim.ts';
 import { sharingInputs } from '../../input/input.ts';
+import { recoverFollowed } from '../../recovery/followed.ts';
 import { choosePointSources } from '../../state/point-sources.ts';
 
 /** The options of `recover`. */
@@ -160,9 +161,10 @@ export async function runRecover(
   assertPointFor(options);
   await using sharing = sharingInputs(context);
   const [first = '', ...others] = [inputs].flat();
-  const sources =
-    options.backups === undefined ? [first] : await choosePointSources(first, { ...options, until }, sharing);
-  const report = await recover([...sources, ...others], { ...options, until }, sharing);
+  const request = { ...options, until };
+  const sources = options.backups === undefined ? [first] : await choosePointSources(first, request, sharing);
+  const paths = [...sources, ...others];
+  const report = (await recoverFollowed(paths, request, sharing)) ?? (await recover(paths, request, sharing));
   const { base, replay, walEnds, backup } = report;
   return {
     paths: report.paths,

@@ -3,6 +3,9 @@ import { listNames } from '../../base/fs/directory.ts';
 import { recoverCommand } from '../../check/advice.ts';
 import { RefusedError, UsageError } from '../../errors.ts';
 import type { OpenedInput } from '../../input/input.ts';
+import { mayHavePieces } from '../../input/operand.ts';
+import type { Context } from '../../context.ts';
+import type { Followed } from '../../recovery/followed.ts';
 import { assertOutside } from '../../output/path.ts';
 import { describeFirstLoss, type KnownLosses, lacksOnlyTail } from '../../recovery/recover-summary.ts';
 import type { Recovery } from '../../recovery/recover.ts';
@@ -14,7 +17,7 @@ import { step } from '../../base/text/step.ts';
 
 /** Throws `UsageError` if an option for directories is given with a file, or the reverse. */
 export function assertOptionsApply({ path, isDirectory }: OpenedInput, options: RestoreRequest): void {
-  if ((isDirectory || options.until) && (options.layout ?? 'packed') !== 'packed')
+  if ((isDirectory || options.until || options.followed) && (options.layout ?? 'packed') !== 'packed')
     throw new UsageError(
       'usage.arguments',
       `--preserve-layout copies the pages of a file, but ${path} has to be recovered first`,
@@ -44,13 +47,39 @@ export async function openInputRecovery(
   return await openRecovery(base ? [input, base] : [input], { ...options, refusal }, context);
 }
 
-function lossError(plan: KnownLosses, input: OpenedInput, options: RestoreRequest): RefusedError {
+/** Like {@link openInputRecovery}. Returns undefined unless the path is a destination of `backup --follow` whose pieces count. */
+export async function openDestinationRecovery(
+  folder: string,
+  options: RestoreRequest,
+  context: Context,
+): Promise<Followed | undefined> {
+  if (options.isCompatible || !mayHavePieces(folder)) return undefined;
+  const { findDestination } = await import('../../input/pieces.ts');
+  const destination = options.destination ?? (await findDestination(folder, context));
+  if (!destination) return undefined;
+  const { openFollowed } = await import('../../recovery/followed.ts');
+  const { until, targetVersion, acceptLoss, isTrial } = options;
+  const refusal = acceptLoss
+    ? undefined
+    : (known: KnownLosses) => lossError(known, { name: folder }, options);
+  const use = isTrial ? 'drill' : 'restore';
+  const followed = await openFollowed({ folder, destination, use, until, targetVersion, refusal }, context);
+  if (followed) options.onFollowed?.(followed);
+  return followed;
+}
+
+function lossError(
+  plan: KnownLosses,
+  input: OpenedInput | { name: string },
+  options: RestoreRequest,
+): RefusedError {
   const { sourceWalDir, base, until } = options;
   const point = until
     ? sh` ${[...(base === undefined ? [] : [argument(base)]), option('until', formatUntil(until))]}`
     : '';
   const loss = describeFirstLoss(lacksOnlyTail(plan) ? { ...plan, affected: [] } : plan);
-  const isWalMissing = input.isDirectory && listNames(input.walFiles.walDir).length === 0;
+  const isWalMissing =
+    'walFiles' in input && input.isDirectory && listNames(input.walFiles.walDir).length === 0;
   const remedy = isWalMissing
     ? 'use --source-wal-dir if the WAL is elsewhere'
     : step('to see all losses', sh`${recoverCommand(input.name, sourceWalDir)}${point}`);

@@ -1,4 +1,5 @@
 /** The options of `restore`, and the request that they are parsed into before any data is opened. */
+import type { Destination } from '../../backups/streams.ts';
 import type { Owner } from '../../base/fs/disk.ts';
 import type { ShellText } from '../../base/text/shell.ts';
 import type { Context } from '../../context.ts';
@@ -7,6 +8,7 @@ import type { SourceRecord } from '../../datadir/source-record.ts';
 import { UsageError } from '../../errors.ts';
 import type { HostOptions } from '../../host/find.ts';
 import type { Until } from '../../recovery/evidence/until.ts';
+import type { Followed } from '../../recovery/followed.ts';
 import type { Version } from '../../store/versions.ts';
 import { flagText, invalidValue } from '../../ui/flags.ts';
 import { readHostOptions } from '../../host/options.ts';
@@ -85,6 +87,10 @@ export interface RestoreCommandLine {
 export interface RestoreCaller extends Partial<RestoreCommandLine> {
   /** Whether the result is only tried out. The host is then ignored, and authentication is off. Users and roles are kept. */
   isTrial?: boolean;
+  /** The series to use, of a destination of `backup --follow`. */
+  destination?: Destination | undefined;
+  /** Receives the time of the state of such a destination. */
+  onFollowed?: (followed: { timeMs: number }) => void;
   /** The default version is that of the input, but at most this one. etcd upgrades older data itself. */
   versionMax?: Version | undefined;
   /** Set by `member restore`, which knows the host and gives the advice itself. */
@@ -118,6 +124,8 @@ export interface RestoreRequest extends Omit<RestoreOptions, ParsedOption | keyo
   until?: Until | undefined;
   /** The backup to which the WAL of the input is applied, because the input has compacted `until`. */
   base?: string | undefined;
+  /** The state of the input, if that is a destination of `backup --follow`. */
+  followed?: Followed | undefined;
   owner?: Owner | undefined;
   /** The installations of this host, for the revision and the next steps. */
   services?: readonly HostService[] | undefined;

@@ -26,7 +26,7 @@ import { describeLosses, describeRecovery, verdictJson } from '../../recovery/re
 import { type NewCluster, requestedBump } from './cluster.ts';
 import { rehearse, writeDatabases } from './write/database.ts';
 import { describeSource } from './describe-source.ts';
-import { assertOptionsApply, openInputRecovery } from './directory.ts';
+import { assertOptionsApply, openDestinationRecovery, openInputRecovery } from './directory.ts';
 import { afterFailedRecovery, explainDamage, findLikelyCause, isInputDamage } from './explain.ts';
 import { assertIncludedFree } from './write/included.ts';
 import { findUnstarted, withoutMembers } from './old-members.ts';
@@ -52,10 +52,17 @@ export async function restore(
   const ignoresHost = request.isCompatible || request.isTrial || request.forMember;
   assertPointFor(options);
   await using sharing = sharingInputs(context);
-  const [input, base] = request.until
-    ? await chooseSources(path, request, sharing)
-    : [await chooseBackup(path, request, sharing)];
-  const result = await (ignoresHost ? restoreSnapshot : restoreOnHost)(input, { ...request, base }, sharing);
+  using held = new DisposableStack();
+  let followed = held.use(await openDestinationRecovery(path, request, sharing));
+  const [input, base] = followed ? [path] : await chooseSources(path, request, sharing);
+  // The point of a member can lie in the pieces of `backups`.
+  if (input === request.backups)
+    followed ??= held.use(await openDestinationRecovery(input, request, sharing));
+  const result = await (ignoresHost ? restoreSnapshot : restoreOnHost)(
+    input,
+    { ...request, base, followed },
+    sharing,
+  );
   // The command prints the result of a dry run before it fails for lack of space.
   if (!fromCommand) assertSpace(result.space);
   return result;
@@ -74,6 +81,7 @@ async function chooseSources(
   request: RestoreRequest,
   context: Context,
 ): Promise<[string, ...string[]]> {
+  if (!request.until) return [await chooseBackup(path, request, context)];
   const { choosePointSources } = await import('../../state/point-sources.ts');
   const sources = await choosePointSources(path, { ...request, walDir: request.sourceWalDir }, context);
   if (sources.at(-1) !== path) context.notice?.(`${path}: using ${sources.at(-1)} for that point`, 'routine');
@@ -112,7 +120,8 @@ export async function restoreSnapshot(
 ): Promise<RestoreResult> {
   const open = options.acceptLoss ? openDamagedInput : openInput;
   await using sharing = sharingInputs(context);
-  using input = await open(path, { walDir: options.sourceWalDir }, sharing);
+  using own = options.followed ? undefined : await open(path, { walDir: options.sourceWalDir }, sharing);
+  const input = own ?? options.followed!.base;
   const { includedFolder: folder } = options;
   const files = input.includedFiles;
   options.onIncluded?.(files);
@@ -136,7 +145,7 @@ async function restoreInput(input: OpenedInput, options: RestoreRequest): Promis
   if (!options.acceptLoss) input.assertSound();
   for (const { message } of input.damage) context.notice?.(`Warning: ${message}`);
   if (input.isDirectory) recognise(path, input);
-  if (input.isDirectory || options.until) return await restoreRecovered(input, options);
+  if (input.isDirectory || options.until || options.followed) return await restoreRecovered(input, options);
   const { dataDir, walDir = dataDir } = pickFirstTarget(options.target);
   for (const output of input.level ? [dataDir, walDir] : []) assertOutside(output, input.name);
   try {
@@ -166,7 +175,8 @@ async function restoreRecovered(input: OpenedInput, options: RestoreRequest): Pr
   const { target } = options;
   const firstTarget = pickFirstTarget(target);
   using base = options.base === undefined ? undefined : await openInput(options.base, {}, context);
-  using recovery = await openInputRecovery(input, options, base);
+  using own = options.followed ? undefined : await openInputRecovery(input, options, base);
+  const recovery = own ?? options.followed!;
   recovery.releaseKeys();
   const member = input.isUnpacked || !input.isDirectory ? undefined : input.path;
   const owner =
@@ -180,7 +190,7 @@ async function restoreRecovered(input: OpenedInput, options: RestoreRequest): Pr
     ...recovery.report.warnings,
     ...describeLosses(recovery.report),
     // The receipts show what the other members have.
-    ...(options.forMember
+    ...(options.forMember || options.followed
       ? []
       : describePeers(withoutMembers(source.members ?? [], findUnstarted(source)).length)),
     ...listSteps(report.warnings),
@@ -189,7 +199,7 @@ async function restoreRecovered(input: OpenedInput, options: RestoreRequest): Pr
   const { verdict, origin } = recovery.report;
   return {
     ...report,
-    path: input.name,
+    path: options.followed ? options.operand! : input.name,
     verdict: verdictJson(verdict),
     origin: originJson(origin),
     notes,

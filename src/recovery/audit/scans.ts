@@ -44,6 +44,8 @@ export interface ScannedMember {
 export interface ScannedWal extends WalFacts {
   name: string;
   member: ScannedMember | undefined;
+  /** Whether `backup --follow` has stored it. */
+  isOfPieces?: boolean;
 }
 
 export interface ScannedDatabase {
@@ -110,7 +112,7 @@ export class Scans {
       snapDir === undefined ? undefined : { name, input, snapDir, walDir };
     if (member) this.members.push(member);
     if (segments.length > 0) {
-      const wal = { ...(await facts.wal(segments)), name: walDir, member };
+      const wal = { ...(await facts.wal(segments)), name: walDir, member, isOfPieces: input.isOfPieces };
       if (outerDamage !== undefined) wal.endLoss ??= 'may lack its last segments';
       if (member) member.wal = wal;
       this.wals.push(wal);

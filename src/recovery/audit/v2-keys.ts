@@ -15,7 +15,8 @@ import { type AuditCase, reportLoss, type LossOrLimit } from './case.ts';
 import type { Scans } from './scans.ts';
 
 export function* auditV2Keys({ scans, result }: AuditCase): Iterable<LossOrLimit> {
-  const [first] = scans.wals;
+  // Pieces continue a backup, and promise no more than that holds.
+  const first = scans.wals.find(({ isOfPieces }) => !isOfPieces);
   // A new member stores its storage version only some seconds after its cluster version.
   const { usesV2Store } = TRAITS[detectDataVersion(result.schema, first?.wal)];
   if (usesV2Store && first && !showsV2Store(scans, result.index)) {

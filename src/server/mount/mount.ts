@@ -9,7 +9,7 @@ import { render } from '../../base/text/render.ts';
 import { makeTemporaryDirectory } from '../../base/fs/temporary-directory.ts';
 import { Pacer } from '../../base/work/pacer.ts';
 import { checkSize } from '../../check/database.ts';
-import { throwDamage, UsageError, type Finding } from '../../errors.ts';
+import { throwDamage, UsageError, type Finding, type FindingSink } from '../../errors.ts';
 import { plainContext, renderingContext } from '../../context.ts';
 import { inputDisplayName, type OpenedInput, openInput } from '../../input/input.ts';
 import { readWalOwner } from '../../datadir/identity.ts';
@@ -41,6 +41,7 @@ import { step } from '../../base/text/step.ts';
 import { sh } from '../../base/text/shell.ts';
 import { assertUndamaged } from '../../check/undamaged.ts';
 import { assertExact, judgeMember, type MemberRows } from '../../state/member-state.ts';
+import { type FollowedRows, openFollowedRows } from '../../state/followed.ts';
 import { findPast, openStopped } from '../../state/past.ts';
 import { placePoint, type Span } from '../../state/past-search.ts';
 import type { EffectiveWal } from '../../datadir/effective-wal.ts';
@@ -74,6 +75,11 @@ export async function openMountable(
   const until = requestedPoint(target);
   const notice = (line: string): void => log.info({ path }, line);
   const context = renderingContext(plainContext({ log, disk, signal, notice, identities, networkTimeoutMs }));
+  const followed = walDir === undefined ? await openFollowedRows(path, until, context) : undefined;
+  if (followed)
+    return toMountable(followed, (finding) =>
+      context.log.warn({ path, code: finding.code }, finding.message),
+    );
   const input = await openInput(path, { walDir, takesNewest: until !== undefined }, context);
   const pacer = new Pacer({ signal });
   const backups = target.backups ?? (input.name === inputDisplayName(path) ? undefined : path);
@@ -118,6 +124,12 @@ export async function openMountable(
     held.dispose();
     throw render(error, context);
   }
+}
+
+function toMountable(member: FollowedRows, warn: FindingSink): Mountable {
+  member.judgement.listFindings({}).forEach(warn);
+  const database = { ...member.database, close: () => member[Symbol.dispose]() };
+  return { input: member.input, database, member, revision: undefined };
 }
 
 function toSpan(rows: BackendView, wal: EffectiveWal | undefined, takenAtMs: number): Span {

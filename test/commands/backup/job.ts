@@ -1,6 +1,7 @@
 /** Runs `backup` against a stub of a member. */
 import { type Context, plainContext } from '../../../src/context.ts';
-import { backup, type BackupOptions, type BackupResult } from '../../../src/commands/backup/backup.ts';
+import { backup, type BackupOptions } from '../../../src/commands/backup/backup.ts';
+import type { BackupResult } from '../../../src/commands/backup/take.ts';
 import { type BackupSource } from '../../support/backup-source.ts';
 import { hastyDisk } from '../../support/faulty-disk.ts';
 import { HANG_MS } from '../../support/tier.ts';

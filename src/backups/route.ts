@@ -1,0 +1,173 @@
+/**
+ * Chooses the backup and the pieces that lead to a point, from their names alone. The newest backup before the point has
+ * every earlier write, so only the streams that go on after it count. The audit then proves that all are of one history.
+ */
+import { CLOCK_SKEW_MS, type StoredBackup } from './catalog.ts';
+import { isUsable } from './name.ts';
+import {
+  type Destination,
+  type FollowedBackup,
+  isFollowed,
+  listPiecesFrom,
+  type Piece,
+  type Stream,
+} from './streams.ts';
+
+/** A point as `--until` names it. */
+export type Point = { timeMs: number } | { revision: number } | { index: number } | { deletedKey: string };
+
+/** The files among which a point lies. */
+export interface Way {
+  destination: Destination;
+  /** The backups from before the point, the newest first. */
+  bases: FollowedBackup[];
+  /** The first backup after the point, if the point has to be searched before it. */
+  end: FollowedBackup | undefined;
+  /** Whether the point is the newest state of `destination`, which then has no later files. */
+  isAtEnd: boolean;
+  /** The revision that the cluster is known to have had at the point. */
+  revisionMin: number;
+  /** A sentence for each piece that is missing around the point. */
+  losses: string[];
+}
+
+/** The files that a recovery reads, and what their names require of its result. */
+export interface Route extends Pick<Way, 'revisionMin' | 'losses'> {
+  base: FollowedBackup;
+  streams: Stream[];
+  /** The backups of other sources that no stream links to the base. They show whether those have its history. */
+  witnesses: StoredBackup[];
+  /** The last entry that the files hold. */
+  lastIndex: number;
+}
+
+const byTime = (a: { timeMs: number }, b: { timeMs: number }): number => a.timeMs - b.timeMs;
+
+const listBackups = ({ series }: Destination): StoredBackup[] =>
+  series.flatMap(({ past }) => past).sort(byTime);
+
+/** Returns the time of the newest file. */
+export const findEndMs = (destination: Destination): number =>
+  Math.max(...[listBackups(destination), ...destination.streams].map((files) => files.at(-1)?.timeMs ?? 0));
+
+/** Returns whether a stream begins early enough to continue the backup. */
+export const isContinued = ({ streams }: Destination, { clusterId, index }: FollowedBackup): boolean =>
+  streams.some(([first]) => first!.clusterId === clusterId && first!.firstIndex <= index + 1);
+
+/** Returns undefined if the point is a matter of the backups alone. Without a point, the way leads to the newest state. */
+export function findWay(destination: Destination, point: Point | undefined): Way | undefined {
+  if (point && 'timeMs' in point) return findWayToTime(destination, point.timeMs);
+  const way = findWayToEnd(destination);
+  if (!point) return way && !isOneBackup(way) ? way : undefined;
+  if ('deletedKey' in point) return way && { ...way, isAtEnd: false };
+  const all = listBackups(destination).filter(isUsable).filter(isFollowed).toReversed();
+  const at = all.findIndex((backup) =>
+    'revision' in point ? backup.revision <= point.revision : backup.index <= point.index,
+  );
+  if (at < 0 || !isContinued(destination, all[at]!)) return undefined;
+  return { destination, bases: all.slice(at), end: all[at - 1], isAtEnd: false, revisionMin: 0, losses: [] };
+}
+
+/** Returns undefined if a job without `--follow` has stored the last file. */
+export function findWayToEnd(destination: Destination): Way | undefined {
+  const backups = listBackups(destination).filter(isUsable);
+  const bases = backups.filter(isFollowed).toReversed();
+  const streamEndMs = findEndMs({ series: [], streams: destination.streams });
+  if (bases.length === 0 || backups.at(-1)!.timeMs > Math.max(bases[0]!.timeMs, streamEndMs))
+    return undefined;
+  return { destination, bases, end: undefined, isAtEnd: true, revisionMin: 0, losses: [] };
+}
+
+/** Returns whether the newest backup is the newest state, with nothing to join or to compare. */
+function isOneBackup(way: Way): boolean {
+  const { streams, losses } = planRoute(way, way.bases[0]!);
+  return way.destination.series.length === 1 && streams.length + losses.length === 0;
+}
+
+function findWayToTime(destination: Destination, timeMs: number): Way | undefined {
+  const earlier = cutAt(destination, timeMs);
+  const way = findWayToEnd(earlier);
+  const base = way?.bases[0];
+  if (!base) return undefined;
+  const end = listBackups(destination)
+    .filter(isFollowed)
+    .find((backup) => backup.timeMs > timeMs && isUsable(backup));
+  const own = destination.streams.filter(([first]) => first!.clusterId === base.clusterId);
+  const around = own.flatMap((stream) => {
+    const at = stream.findIndex((piece) => piece.timeMs > timeMs);
+    return at > 0 ? { before: stream[at - 1]!, after: stream[at]! } : [];
+  });
+  const { whole = [], broken = [] } = Object.groupBy(around, ({ before, after }) =>
+    after.sequence === before.sequence + 1 ? 'whole' : 'broken',
+  );
+  const hasPieces = isContinued(destination, base);
+  // If the next piece is on time, the earlier ones have every write up to an interval before it.
+  if (hasPieces && whole.some(({ after }) => !after.isLate)) return way;
+  const revisions = [base.revision, ...planRoute(way, base).streams.map((each) => each.at(-1)!.revisionMax)];
+  const wasIdle = end?.clusterId === base.clusterId && revisions.includes(end.revision);
+  if (wasIdle) return { ...way, revisionMin: end.revision };
+  if (!hasPieces) return undefined;
+  if (broken.length > 0)
+    return { ...way, losses: broken.map(({ before }) => `the piece after ${before.path} is missing`) };
+  return { ...way, destination, end, isAtEnd: false };
+}
+
+function cutAt({ series, streams }: Destination, endMs: number): Destination {
+  const isEarlier = ({ timeMs }: { timeMs: number }): boolean => timeMs <= endMs;
+  return {
+    series: series.map((each) => ({ ...each, past: each.past.filter(isEarlier) })),
+    // A clock can go back, so a stream ends before its first later piece.
+    streams: streams
+      .map((stream) => stream.slice(0, [...stream.map(isEarlier), false].indexOf(false)))
+      .filter(({ length }) => length > 0),
+  };
+}
+
+export function planRoute({ destination, end, isAtEnd, ...way }: Way, base: FollowedBackup): Route {
+  const going = destination.streams.filter(
+    (stream) => goesOn(stream, base, destination) && stream[0]!.timeMs <= (end?.timeMs ?? Infinity),
+  );
+  const isOfCluster = ({ clusterId }: { clusterId: bigint }): boolean => clusterId === base.clusterId;
+  const streams = going
+    .filter(([first]) => isOfCluster(first!))
+    .map((stream) => listPiecesFrom(stream, base))
+    .map((pieces) => pieces.filter(({ firstIndex }) => !end || !isOfCluster(end) || firstIndex <= end.index))
+    .filter(({ length }) => length > 0);
+  const later = isAtEnd ? listBackups(destination).filter(({ timeMs }) => timeMs > base.timeMs) : [];
+  const laterPieces = isAtEnd
+    ? going.flatMap((stream) => stream.find(({ timeMs }) => timeMs > base.timeMs) ?? [])
+    : [];
+  const foreign = [...laterPieces, ...later].find((file) => !isOfCluster(file));
+  const linkedSources = new Set([base.source, ...streams.map(([first]) => first!.source)]);
+  const witnesses = destination.series
+    .filter(({ source }) => !linkedSources.has(source))
+    .flatMap(({ past }) => past.findLast((backup) => isUsable(backup) && backup.timeMs <= base.timeMs) ?? [])
+    .filter(isOfCluster);
+  return {
+    base,
+    streams,
+    witnesses,
+    lastIndex: Math.max(base.index, ...streams.map((stream) => stream.at(-1)!.lastIndex)),
+    revisionMin: Math.max(way.revisionMin, ...later.filter(isOfCluster).map(({ revision }) => revision)),
+    losses: [...way.losses, ...(foreign ? [`${foreign.path} is later, but of another cluster id`] : [])],
+  };
+}
+
+/** Returns whether a stream can have writes that the backup lacks. */
+function goesOn(stream: Stream, base: FollowedBackup, { streams }: Destination): boolean {
+  const [first, last] = [stream[0]!, stream.at(-1)!];
+  if (first.timeMs > base.timeMs) return true;
+  if (first.clusterId === base.clusterId && last.lastIndex <= base.index) return false;
+  const hasSuccessor = streams.some(
+    ([other]) => other!.source === first.source && other!.timeMs > first.timeMs,
+  );
+  // The backup can be from another host, with another clock.
+  return last.timeMs > base.timeMs - (hasSuccessor ? 0 : CLOCK_SKEW_MS);
+}
+
+/** Returns the time of the file that has first stored an entry. */
+export function findTimeOf(index: number, { base, streams }: Route): number {
+  const holds = (piece: Piece): boolean => piece.firstIndex <= index && index <= piece.lastIndex;
+  const times = streams.flatMap((stream) => stream.find(holds)?.timeMs ?? []);
+  return index <= base.index || times.length === 0 ? base.timeMs : Math.min(...times);
+}

@@ -1,0 +1,263 @@
+/** Recovers a state from the destination of `backup --follow`. `backups/route.ts` chooses the files. */
+import { describeFall, isFall } from '../backups/falls.ts';
+import { chooseNewest, type Doubt } from '../backups/newest.ts';
+import {
+  findEndMs,
+  findTimeOf,
+  findWay,
+  isContinued,
+  planRoute,
+  type Route,
+  type Way,
+} from '../backups/route.ts';
+import type { Destination, FollowedBackup } from '../backups/streams.ts';
+import { describeShortfall } from '../backups/warnings.ts';
+import { plural } from '../base/text/humanize.ts';
+import { argument, sh } from '../base/text/shell.ts';
+import { step } from '../base/text/step.ts';
+import { formatTime } from '../base/text/time.ts';
+import { Pacer } from '../base/work/pacer.ts';
+import type { Context } from '../context.ts';
+import { CorruptError, RefusedError, ToolError } from '../errors.ts';
+import { type OpenedInput, openInput } from '../input/input.ts';
+import { assertChosen, type FolderUse, isRefused } from '../input/newest-backup.ts';
+import { listBackups } from '../input/backup-list.ts';
+import { mayHavePieces } from '../input/operand.ts';
+import { type JoinedPieces, joinPieces, readDestination } from '../input/pieces.ts';
+import { indexRecords } from '../store/mvcc/index-records.ts';
+import type { Loss } from './evidence/losses.ts';
+import { UndatedError } from './evidence/until.ts';
+import type { RecoverReport } from './recover-summary.ts';
+import {
+  assertOutputs,
+  type OpenedOptions,
+  openRecovery,
+  type Recovery,
+  type RecoveryRequest,
+  writeRecovery,
+} from './recover.ts';
+
+export interface FollowedRequest extends OpenedOptions {
+  folder: string;
+  destination: Destination;
+  use: FolderUse;
+}
+
+/** A recovery, whose disposal also removes the unpacked files. */
+export interface Followed extends Recovery {
+  /** The backup that the pieces were applied to. */
+  base: OpenedInput;
+  /** The time by which the cluster had committed the result. */
+  timeMs: number;
+}
+
+/**
+ * Returns the newest state, or that of `until`. Returns undefined if that is a matter of the backups alone. Throws
+ * `backup.choice`, `mvcc.future` for a time after the last file, and like `openRecovery`.
+ */
+export async function openFollowed(
+  request: FollowedRequest,
+  context: Context,
+): Promise<Followed | undefined> {
+  const { folder, destination, until, use } = request;
+  let way = findWay(destination, until);
+  if (!way) return undefined;
+  if (until && 'timeMs' in until) assertReached(until.timeMs, request);
+  const doubts = listDoubts(destination, way.bases[0]!).filter(({ kind }) => !until || kind === 'several');
+  assertChosen(folder, doubts, use, until ? '' : ', or a point with --until');
+  for (const { text } of doubts) context.notice?.(`Warning: ${text}`);
+  let failure: unknown;
+  for (const backup of way.bases) {
+    const isSearch = until !== undefined && 'deletedKey' in until;
+    const route = planRoute(way, backup);
+    if (isSearch && (!isContinued(destination, backup) || route.lastIndex < (way.end?.index ?? 0))) break;
+    using held = new DisposableStack();
+    const base = await openSound(backup.path, held, context);
+    if (base instanceof ToolError) {
+      failure ??= base;
+      continue;
+    }
+    try {
+      const followed = await openRoute({ route, base, held }, { ...request, way }, context);
+      const owned = held.move();
+      return { ...followed, [Symbol.dispose]: () => owned.dispose() };
+    } catch (error) {
+      if (error instanceof UndatedError) throw undated(request, error);
+      if (!isSearch || !(error instanceof ToolError) || error.code !== 'recover.until') throw error;
+      way = { ...way, end: backup };
+    }
+  }
+  if (failure) throw failure;
+  return undefined;
+}
+
+/** Like `recover`. Returns undefined unless such a destination is the only input, and its pieces count. */
+export async function recoverFollowed(
+  paths: readonly string[],
+  options: RecoveryRequest,
+  context: Context,
+): Promise<RecoverReport | undefined> {
+  const [folder] = paths as [string];
+  if (paths.length > 1 || options.walDir !== undefined || !mayHavePieces(folder)) return undefined;
+  assertOutputs(paths, options);
+  const began = performance.now();
+  const destination = await readDestination(await listBackups(folder, options, context), context);
+  using followed =
+    destination && (await openFollowed({ ...options, folder, destination, use: 'recover' }, context));
+  return followed && (await writeRecovery(followed, { ...options, began }, context));
+}
+
+function assertReached(timeMs: number, { folder, destination }: FollowedRequest): void {
+  const endMs = findEndMs(destination);
+  if (timeMs <= endMs) return;
+  throw new ToolError(
+    'mvcc.future',
+    `cannot read ${formatTime(timeMs)}: the last file in ${folder} is of ${formatTime(endMs)}`,
+    { hint: 'leave out --until to get the newest state' },
+  );
+}
+
+function undated({ folder }: FollowedRequest, cause: ToolError): ToolError {
+  return new ToolError(
+    'recover.until',
+    `the job did not follow the cluster at that time, so no piece dates it`,
+    {
+      hint: step('pass a revision, or a time within a window of', sh`etcdkit backup ls ${argument(folder)}`),
+      cause,
+    },
+  );
+}
+
+/** The series of one cluster are one input. A backup that has failed is no doubt, because the pieces lead past it. */
+function listDoubts({ series }: Destination, newest: FollowedBackup): Doubt[] {
+  const own = series.find(({ backups }) => backups.some(({ path }) => path === newest.path))!;
+  const ownIds = new Set(own.backups.map(({ clusterId }) => clusterId));
+  const isOneCluster = series.every((other) => other.rivals.length === 0 && ownIds.has(other.clusterId));
+  const { doubts } = chooseNewest(
+    series.flatMap(({ backups }) => backups),
+    Date.now(),
+  )!;
+  return doubts.filter(({ kind }) => kind !== 'suspect' && !(kind === 'several' && isOneCluster));
+}
+
+/** Returns the error of a backup that is damaged or gone, and says that it is skipped. */
+async function openSound(
+  path: string,
+  held: DisposableStack,
+  context: Context,
+): Promise<OpenedInput | ToolError> {
+  try {
+    const input = held.use(await openInput(path, {}, context));
+    input.assertSound();
+    return input;
+  } catch (error) {
+    const isLost =
+      error instanceof CorruptError || (error instanceof ToolError && error.code === 'io.not-found');
+    if (!isLost) throw error;
+    context.notice?.(`Warning: ${path} is skipped: ${error.message}`);
+    return error;
+  }
+}
+
+async function openRoute(
+  { route, base, held }: { route: Route; base: OpenedInput; held: DisposableStack },
+  { way, ...request }: FollowedRequest & { way: Way },
+  context: Context,
+): Promise<Followed> {
+  const joined = held.use(await joinPieces(route.streams, context));
+  const inputs = [base, ...joined.wals];
+  const losses = [...route.losses];
+  for (const { path } of route.witnesses) {
+    const witness = await openSound(path, held, context);
+    if (witness instanceof ToolError) losses.push(`${path} is unreadable, and may be of another history`);
+    else inputs.push(witness);
+  }
+  const until = way.isAtEnd ? undefined : request.until;
+  const findLosses = (reached: Position): Loss[] =>
+    [...losses, ...listShortfalls(reached, route, joined, until)].map((message) => ({
+      kind: 'later-writes',
+      message,
+    }));
+  const recovery = held.use(
+    await openRecovery(
+      inputs,
+      { ...request, until, findLosses, isEarlier: request.until !== undefined },
+      context,
+    ),
+  );
+  const own = recovery.report;
+  const timeMs = findTimeOf(own.replay?.to ?? own.base.index ?? 0, route);
+  const state = `revision ${own.revision}, as stored at ${formatTime(timeMs)}`;
+  const report = {
+    ...own,
+    paths: [request.folder],
+    laterPaths: [],
+    until: request.until && (own.until ?? state),
+    // Pieces end at a commit, so their time says more than the number of voters whose WALs end there.
+    walEnds: undefined,
+    limits: [`as stored at ${formatTime(timeMs)}`, ...own.limits],
+    warnings: [
+      ...own.warnings,
+      ...joined.unread.map(({ message }) => message),
+      ...describeShortfall(base.name),
+    ],
+  };
+  if (!request.until) await assertNoFall(recovery, route, request, context);
+  const pieceCount = route.streams.flat().length;
+  context.notice?.(
+    `${request.folder}: reading ${state}, from ${base.name} and ${plural(pieceCount, 'piece')}`,
+    'routine',
+  );
+  return { ...recovery, report, base, timeMs };
+}
+
+type Position = Parameters<NonNullable<OpenedOptions['findLosses']>>[0];
+
+/** Returns a sentence for each later write that the names show. Behind a point that was searched, only an unread piece counts. */
+function listShortfalls(
+  { index, revision }: Position,
+  { lastIndex, revisionMin, base }: Route,
+  { unread }: JoinedPieces,
+  searched: OpenedOptions['until'],
+): string[] {
+  const lacking = unread.filter(({ piece }) => piece.lastIndex > index && piece.lastIndex > base.index);
+  if (searched) {
+    const mayHoldPoint = ({ piece }: (typeof unread)[number]): boolean =>
+      'deletedKey' in searched || piece.firstIndex <= index + 1;
+    const isReached =
+      'revision' in searched
+        ? revision === searched.revision
+        : 'index' in searched && index === searched.index;
+    return isReached ? [] : lacking.filter(mayHoldPoint).map(({ message }) => message);
+  }
+  const cause = lacking[0] ? `: ${lacking[0].message}` : '';
+  if (index < lastIndex)
+    return [`the result ends at entry ${index}, but entry ${lastIndex} was stored${cause}`];
+  if (revision < revisionMin)
+    return [`the result ends at revision ${revision}, but the cluster had reached ${revisionMin}`];
+  return [];
+}
+
+/** Throws `backup.choice` if more than half of the keys have vanished since the backup, unless that is only a warning. */
+async function assertNoFall(
+  { rows, report }: Recovery,
+  { base }: Route,
+  { folder, use }: FollowedRequest,
+  { signal, notice }: Context,
+): Promise<void> {
+  const { revision } = report;
+  if (revision === base.revision) return;
+  const { keys } = await indexRecords(rows, new Pacer({ signal }));
+  let keyCount = 0;
+  for (let id = 0; id < keys.idCount; id++) if (keys.seek(id)) keyCount++;
+  const fall = { before: base, after: { revision, keyCount } };
+  if (!isFall(fall)) return;
+  const text = `${describeFall(fall)} after ${formatTime(base.timeMs)}`;
+  if (!isRefused('fall', use)) return notice?.(`Warning: ${text}`);
+  throw new RefusedError('backup.choice', `the cluster may have lost data: ${text}`, {
+    hint: [
+      step('to find the deletion', sh`etcdkit kv events ${argument(folder)}`),
+      `then pass a point before it with --until, or --until ${revision} for the newest state`,
+    ],
+  });
+}
