@@ -92,7 +92,7 @@ export function isMemberPart(path: string): boolean {
 /** Recognises a compressed backup by its name, and a plain one by its first page. */
 export function isBackup(path: string): boolean {
   if (!isFile(path)) return false;
-  if (/\.db\.(?:gz|zip)$/.test(path)) return true;
+  if (/\.db\.(?:gz|zst|zip)$/.test(path)) return true;
   try {
     using source = openFile(path);
     return hasMagic(source);

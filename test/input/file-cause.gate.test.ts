@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
-import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { test, type TestContext } from 'node:test';
-import { gzipSync } from 'node:zlib';
+import { gzipSync, zstdCompressSync } from 'node:zlib';
 import { restore, status } from '../../src/index.ts';
 import { plainContext } from '../../src/context.ts';
 import { verifySnapshot } from '../../src/check/verify-input.ts';
@@ -114,6 +114,19 @@ test('not-an-etcd-file: names a backup in a directory of backups', async (t) => 
   await assert.rejects(status(folder), /directory of backups/);
   assert.match(runPrinted(adviceText(next), folder), /:\s+GOOD/);
 });
+
+for (const [name, compress] of [
+  ['backup.db.gz', gzipSync],
+  ['backup.db.zst', zstdCompressSync],
+] as const)
+  test(`not-an-etcd-file: names ${name} in its directory, also beside a folder named wal`, async (t) => {
+    const folder = scratch(t);
+    writeFileSync(join(folder, name), compress(BACKUP));
+    const expected = { message: /directory of backups/, hint: `name one file: ${join(folder, name)}` };
+    await assert.rejects(status(folder), expected);
+    mkdirSync(join(folder, 'wal'));
+    await assert.rejects(status(folder), expected);
+  });
 
 test('not-an-etcd-file: names the member directory for its wal and snap directories', async (t) => {
   const member = plantMember(scratch(t));
