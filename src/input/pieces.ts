@@ -122,8 +122,9 @@ function toDamage(error: unknown): ToolError {
 /** Returns the segment in a piece. */
 async function readPiece(piece: Piece, context: Context): Promise<Uint8Array> {
   const { path, seal } = piece;
-  const stored = await readStored(piece, context);
-  if (stored.length !== seal.sizeBytes || shortenDigest(hash('sha256', stored, 'buffer')) !== seal.digest)
+  const stored =
+    (piece.sizeBytes ?? seal.sizeBytes) === seal.sizeBytes ? await readStored(piece, context) : undefined;
+  if (stored?.length !== seal.sizeBytes || shortenDigest(hash('sha256', stored, 'buffer')) !== seal.digest)
     throw new CorruptError('backup.altered', `${path} does not have the size and the digest in its name`);
   const { readParts } = await import('../format/archive/reader.ts');
   const options = { input: Readable.from([stored]), identities: context.identities, report: throwDamage };

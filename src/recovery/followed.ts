@@ -248,8 +248,8 @@ async function assertNoFall(
   const { revision } = report;
   if (revision === base.revision) return;
   const { keys } = await indexRecords(rows, new Pacer({ signal }));
-  let keyCount = 0;
-  for (let id = 0; id < keys.idCount; id++) if (keys.seek(id)) keyCount++;
+  // The empty key of a raised revision does not count.
+  const keyCount = keys.liveCountIn(Uint8Array.of(0), undefined);
   const fall = { before: base, after: { revision, keyCount } };
   if (!isFall(fall)) return;
   const text = `${describeFall(fall)} after ${formatTime(base.timeMs)}`;

@@ -4,7 +4,7 @@ import { timeInName } from '../backups/layouts.ts';
 import { parseBackupName } from '../backups/name.ts';
 import { isThere } from '../base/fs/directory.ts';
 import { Pacer } from '../base/work/pacer.ts';
-import { ignoreDataError, isDataError } from '../errors.ts';
+import { ignoreDataError, isDataError, ToolError } from '../errors.ts';
 import { OpenedInput, openInput } from '../input/input.ts';
 import { findDestination, joinPiecesSince } from '../input/pieces.ts';
 import { openRunningCopy } from '../output/capture/running-copy.ts';
@@ -12,6 +12,7 @@ import { InputFacts } from '../recovery/evidence/facts.ts';
 import type { RevisionRange } from '../recovery/evidence/ranges.ts';
 import type { Until } from '../recovery/evidence/until.ts';
 import { RecoveryInputs } from '../recovery/planner/inputs/inputs.ts';
+import { PAST_CODES } from '../store/mvcc/held-revision.ts';
 import { type BaseOutcome, type Past, type Search, tryBase } from './past-base.ts';
 import { listPastBackups, Misses, type PastBackups, peekAtBackup, type Span } from './past-search.ts';
 
@@ -45,7 +46,9 @@ export async function findPast(input: OpenedInput, request: PastRequest): Promis
   const destination = await findDestination(request.backups, context);
   if (!destination) return await searchPast(input, request, new DisposableStack());
   // The pieces cost more than the input's own WAL, so they come second.
-  const past = await searchPast(input, request, new DisposableStack()).catch(ignoreDataError);
+  const past = await searchPast(input, request, new DisposableStack()).catch((error: unknown) => {
+    if (!(error instanceof ToolError) || !PAST_CODES.includes(error.code)) throw error;
+  });
   if (past?.isProven && (past.point || !request.until)) return past;
   past?.[Symbol.dispose]();
   const held = new DisposableStack();

@@ -32,7 +32,7 @@ import type { BackendView } from '../store/backend/backend.ts';
 import { assertUnchanged, type Database, openDatabase } from '../store/database.ts';
 import { DigestCheck } from '../store/digest-check.ts';
 import { AtRevision } from '../store/mvcc/at-revision.ts';
-import { assertHeldRevision } from '../store/mvcc/held-revision.ts';
+import { assertHeldRevision, PAST_CODES } from '../store/mvcc/held-revision.ts';
 import type { KeyEntry } from '../store/mvcc/key-directory.ts';
 import { valueOf } from '../store/mvcc/key-value.ts';
 import { schemaOfView } from '../datadir/schema-reader.ts';
@@ -391,9 +391,6 @@ function createSource(input: OpenedInput, opening: Opening, options: OpenedOptio
     },
   };
 }
-
-/** The errors for a point that a compaction may have removed. */
-const PAST_CODES: readonly ErrorCode[] = ['mvcc.compacted', 'recover.until'];
 
 /** Returns whether the input is a backup. Another reader may lock one, and a copy would lack the SHA-256. */
 function hasDigest({ kind, database: path }: InputPaths): boolean {

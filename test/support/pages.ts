@@ -12,6 +12,7 @@ export const SECTIONS = {
   buildImage: ['docs/guides/install.md', 'Image'],
   findCause: ['docs/guides/etcd-is-down.md', 'Find the cause'],
   nightlyBackup: ['docs/guides/backups.md', 'Back up every night'],
+  followBackup: ['docs/guides/continuous-backup.md', 'Follow a member'],
   backupAlert: ['docs/guides/backups.md', 'Alert on missing backups'],
   weeklyDrill: ['docs/guides/backups.md', 'Prove a restore every week'],
   gateway: ['docs/guides/backups.md', 'Store backups in Azure or Google Cloud'],

@@ -1,7 +1,10 @@
 /** Checks that a file can be read at a requested revision. */
 import { argument, sh, type ShellText } from '../../base/text/shell.ts';
-import { ToolError } from '../../errors.ts';
+import { type ErrorCode, ToolError } from '../../errors.ts';
 import { step } from '../../base/text/step.ts';
+
+/** The errors for a point that a compaction may have removed. */
+export const PAST_CODES: readonly ErrorCode[] = ['mvcc.compacted', 'recover.until'];
 
 interface HeldRevisions {
   current: number;

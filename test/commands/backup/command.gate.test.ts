@@ -15,6 +15,9 @@ const serveBesideBackups =
     return { place: (await startBackupSource(t)).endpoint };
   };
 
+const DOWN = 'backup backups --endpoints 127.0.0.1:0';
+const FOLLOW = `${DOWN} --follow --keep 1`;
+
 const TESTS = flagEffectTests(
   backupCommand,
   {
@@ -32,6 +35,11 @@ const TESTS = flagEffectTests(
       '--include backup.db',
       /--include needs --encrypt-to/,
     ],
+    follow: [DOWN, '--follow', /needs --keep/],
+    interval: [FOLLOW, '--interval 1ms', /--interval must be at least/],
+    'backup-interval': [FOLLOW, '--backup-interval 1ms', /--backup-interval must be at least/],
+    'data-dir': [FOLLOW, '--data-dir data', /needs --data-dir/],
+    'wal-dir': [FOLLOW, '--wal-dir data/member/wal', /needs --data-dir/],
     sse: ['backup backups --endpoints 127.0.0.1:0', '--sse AES256', /needs a destination in S3/],
     'sse-kms-key-id': [
       'backup backups --endpoints 127.0.0.1:0',

@@ -123,6 +123,7 @@ const TESTS = [
         /a deadline of 7000 ms/,
         (directory, t) => (showDeadline(t), oneOfThree()(directory, t)),
       ],
+      until: [`${RESTORE} --dry-run`, '--until 5', /--until needs a backup/, oneOfThree()],
       stopped: [`${RESTORE} --dry-run`, '--stopped h3.mistyped', /no receipt/, oneOfThree()],
       gone: ['member restore --root $PLACE --gone h2 --dry-run', '--gone h3', /^exit 0/, oneOfThree()],
       'accept-loss': [`${RESTORE} --dry-run`, '--accept-loss', /^exit 0/, withoutWal],

@@ -294,6 +294,17 @@ test('refuses the receipt of a member that has joined after the end of this data
   await assertRefused(`${backup} ${await stopOthers()} --stopped ${late}`, /not know the address of h4/);
 });
 
+test('restores the point of --until, and takes another point for another restore', async (t) => {
+  const { m1, h1, backup, stopOthers, listKeys } = await setUp(t);
+  m1.apply(put('wanted'), put('later'));
+  writeFileSync(backup, sealed(await m1.commit()));
+  const words = `restore ${backup} ${await stopOthers()}`;
+  assert.equal((await h1.run(`${words} --until ${m1.revision - 1} --yes`)).exitCode, 0);
+  assert.deepEqual((await listKeys()).match(/wanted|later/g), ['wanted']);
+  const { stdout } = await h1.run(`${words} --until ${m1.revision} --dry-run --json`);
+  assert.doesNotMatch(stdout, /has restored the member before/);
+});
+
 test('takes the clock on a wiped host, although its old data is still beside it', async (t) => {
   const { h1, backup } = await setUp(t);
   renameSync(join(h1.dataDir, 'member'), join(h1.dataDir, 'member.old-20260101T000000'));

@@ -7,6 +7,7 @@ import { badFlag, fullDisk, healthy, liveKeys, nospace, powerCut, stoppedService
 import { fleet, gateway } from './fleet.ts';
 import { defragCronJob, deletedNamespace, nightlyBackup, upgrade } from './guides.ts';
 import { lostQuorum, restoreTwice, stopAndStart } from './install.ts';
+import { followedCluster } from './follow.ts';
 import { emptyCluster } from './old-data.ts';
 import { rescueBehind, restoreBackup, restoreKilled, restoreOnWipedHost } from './member-restore.ts';
 import { lostHost } from './lost-host.ts';
@@ -184,6 +185,7 @@ export const KUBEADM_SCENARIOS: readonly Scenario[] = [
   restoreBackup,
   rescueBehind,
   restoreOnWipedHost,
+  followedCluster,
   restoreKilled('backup.db'),
   ...withReboot(restoreTwice),
   ...withReboot(lostQuorum),

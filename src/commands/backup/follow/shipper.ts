@@ -32,7 +32,7 @@ export interface ShipperSettings extends PieceForm {
   source: string;
   intervalMs: number;
   destination: BackupDestination;
-  cluster: FollowedCluster;
+  cluster: Pick<FollowedCluster, 'readPosition' | 'askMember' | 'recordCommit' | 'hasLogins'>;
   /** Whether logins are enabled, and the pieces are not encrypted. */
   isWithheld: boolean;
 }

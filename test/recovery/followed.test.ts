@@ -1,0 +1,237 @@
+/** The destination of `backup --follow` as an input. Exit 0 needs the newest stored state, or that of the point. */
+import assert from 'node:assert/strict';
+import { readFileSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { test, type TestContext } from 'node:test';
+import { recover, type RecoverOptions } from '../../src/index.ts';
+import { put, remove } from '../store/apply/state-machine.ts';
+import { runCommand } from '../support/command.ts';
+import { fakeClock, FollowedMember } from '../support/followed.ts';
+import { scratch } from '../support/scratch.ts';
+import { contentOf } from '../support/simulated-member.ts';
+import { compact, puts } from '../support/workloads.ts';
+
+/** Backups at the revisions 4 and 7, and a piece for each of the revisions 5 to 10. `times[R]` is just after revision R was stored. */
+async function setUp(t: TestContext, version = '3.6.0') {
+  fakeClock(t);
+  const followed = await FollowedMember.start(t, { version });
+  const round = await followed.follow();
+  await round(...puts(3));
+  const backups = [await followed.backUp()];
+  const times: Record<number, Date> = {};
+  for (let revision = 5; revision <= 10; revision++) {
+    await round(compact(revision - 1), put('key', `at ${revision}`));
+    times[revision] = new Date(Date.now() + 5000);
+    if (revision === 7) backups.push(await followed.backUp());
+  }
+  const pieceOf = (revision: number): string => followed.pieces[revision - 4]!;
+  return { followed, folder: followed.folder, round, backups, times, pieceOf };
+}
+
+/** Returns the verdict, the revision and the losses, or the code of the error. */
+async function judge(folder: string, options: RecoverOptions = {}): Promise<string> {
+  return await recover(folder, options).then(
+    ({ verdict, revision, losses }) =>
+      [`${verdict} ${revision}`, ...losses.map(({ message }) => message)].join('; '),
+    (error: { code: string }) => error.code,
+  );
+}
+
+function flip(path: string): void {
+  const bytes = readFileSync(path);
+  bytes[bytes.length >> 1]! ^= 1;
+  writeFileSync(path, bytes);
+}
+
+for (const version of ['3.5.0', '3.6.0'])
+  test(`recovers the records of etcd ${version}, and names their time`, async (t) => {
+    const { followed, folder, times } = await setUp(t, version);
+    const output = join(scratch(t), 'out.db');
+    const { summary } = await recover(folder, { output });
+    const time = new Date(times[10]!.getTime() - 5001).toISOString();
+    assert.ok(summary.startsWith(`CONSISTENT up to revision 10 (as stored at ${time}`), summary);
+    assert.deepEqual(
+      contentOf(readFileSync(output).subarray(0, -32)),
+      contentOf(await followed.member.commit()),
+    );
+  });
+
+type Setting = Awaited<ReturnType<typeof setUp>>;
+type Row = [what: string, expected: RegExp, run: (setting: Setting, t: TestContext) => unknown];
+
+/** A row can return the options of the recovery. */
+const ROWS: readonly Row[] = [
+  ['a time before the last backup', /^consistent 6$/, ({ times }) => ({ until: times[6] })],
+  ['a time after it', /^consistent 9$/, ({ times }) => ({ until: times[9] })],
+  ['a time after the last file', /^mvcc.future$/, ({ times }) => ({ until: times[10] })],
+  ['a compacted revision', /^consistent 5$/, () => ({ until: 5 })],
+  ['a revision after the last one', /^mvcc.future$/, () => ({ until: 11 })],
+  ['a missing piece', /^partial /, ({ pieceOf }) => rmSync(pieceOf(9))],
+  ['a missing piece before the last backup', /^consistent 10$/, ({ pieceOf }) => rmSync(pieceOf(5))],
+  ['a damaged last piece', /^partial 9; .*was stored: .*digest/, ({ pieceOf }) => flip(pieceOf(10))],
+  ['a truncated last piece', /^partial 9; /, ({ pieceOf }) => truncateSync(pieceOf(10), 20)],
+  [
+    'a time whose piece is missing',
+    /^partial 8; .*is missing/,
+    ({ pieceOf, times }) => (rmSync(pieceOf(9)), { until: times[9] }),
+  ],
+  ['a revision whose piece is damaged', /^partial 9; /, ({ pieceOf }) => (flip(pieceOf(10)), { until: 10 })],
+  ['a revision before a damaged piece', /^consistent 9$/, ({ pieceOf }) => (flip(pieceOf(10)), { until: 9 })],
+  ['a damaged last backup', /^consistent 10$/, ({ backups }) => flip(backups[1]!)],
+  [
+    'a damaged last backup that no piece reaches',
+    /^partial 10; .*had reached 11/,
+    async ({ followed }) => {
+      followed.write(put('unshipped'));
+      truncateSync(await followed.backUp(), 300);
+    },
+  ],
+  [
+    'a backup after the last piece',
+    /^consistent 11$/,
+    async ({ followed }) => {
+      followed.write(put('unshipped'));
+      await followed.backUp();
+    },
+  ],
+  [
+    'a job that was killed, before its next backup',
+    /^consistent 12$/,
+    async ({ followed }) => {
+      followed.write(put('while down'));
+      const round = await followed.follow();
+      await round(put('later'));
+    },
+  ],
+  [
+    'a time at which the job was down',
+    /^recover.until$/,
+    async ({ followed, times }, t) => {
+      followed.write(put('while down'));
+      t.mock.timers.tick(600_000);
+      const round = await followed.follow();
+      await round(put('later'));
+      return { until: times[10] };
+    },
+  ],
+  [
+    'a time at which the cluster was idle',
+    /^consistent 10$/,
+    async ({ followed, times }, t) => {
+      t.mock.timers.tick(600_000);
+      await followed.backUp();
+      return { until: times[10] };
+    },
+  ],
+  [
+    'the deletion of a key before the last backup',
+    /^consistent 10$/,
+    async ({ followed, round }) => {
+      await round(remove('key'), put('later'), compact(12));
+      await round(put('last'), compact(13));
+      await followed.backUp();
+      return { until: 'before-delete:key' };
+    },
+  ],
+  ['a fall within the stream', /^backup.choice$/, ({ round }) => round(remove('k', 'l'))],
+  ['the loss of half of the keys', /^consistent 11$/, ({ round }) => round(remove('k0', 'k2'))],
+  [
+    'a point before a fall',
+    /^consistent 10$/,
+    async ({ round, times }) => (await round(remove('k', 'l')), { until: times[10] }),
+  ],
+  [
+    'a second host that has more',
+    /^consistent 11$/,
+    async ({ followed }) => {
+      const round = await followed.follow({ source: 'other' });
+      await round();
+      await followed.backUp('other');
+      await round(put('later'));
+    },
+  ],
+  [
+    'a second host whose member is down',
+    /^consistent 11$/,
+    async ({ followed, round }) => {
+      await followed.backUp('other');
+      await round(put('later'));
+    },
+  ],
+  ...[7n, 8n].flatMap((clusterId): Row[] => [
+    [
+      `later pieces of another cluster with the id ${clusterId}`,
+      /^(?:partial|agreement|recover\.)/,
+      async ({ folder }, t) => {
+        const round = await (await FollowedMember.start(t, { folder, clusterId })).follow();
+        await round(put('a', 'other'), put('b', 'other'));
+      },
+    ],
+    [
+      `the job of another cluster with the id ${clusterId}`,
+      /^(?:partial|agreement|backup.choice)/,
+      async ({ folder }, t) => {
+        const other = await FollowedMember.start(t, { folder, clusterId });
+        const round = await other.follow({ source: 'other' });
+        await round(...puts(20).map((_, i) => put(`other ${i}`)));
+        await other.backUp('other');
+        await round(put('later'));
+      },
+    ],
+  ]),
+];
+
+for (const [what, expected, run] of ROWS)
+  test(`judges ${what}`, async (t) => {
+    const setting = await setUp(t);
+    const options = (await run(setting, t)) as RecoverOptions | undefined;
+    assert.match(await judge(setting.folder, options), expected);
+  });
+
+test('is an input of the readers, of --backups and of restore', async (t) => {
+  const { followed, folder, times, pieceOf } = await setUp(t);
+  const run = async (...words: string[]): Promise<string> => {
+    const { exitCode, stdout } = await runCommand(words);
+    return `${exitCode} ${stdout.match(/at \d+/g)?.join() ?? ''}`;
+  };
+  const at6 = ['--until', times[6]!.toISOString()];
+  const purged = await followed.member.directory({
+    clusterId: 7n,
+    firstIndex: followed.member.lastIndex - 4,
+  });
+  assert.equal(await run('kv', 'get', folder, 'key'), '0 at 10');
+  assert.equal(await run('kv', 'get', folder, 'key', ...at6), '0 at 6');
+  assert.equal(await run('kv', 'get', folder, 'key', '--rev=8'), '0 at 8');
+  assert.equal(await run('kv', 'get', purged, 'key', '--backups', folder, ...at6), '0 at 6');
+  for (const [flags, expected] of [
+    [[folder], '0 at 10'],
+    [[folder, ...at6], '0 at 6'],
+    [[purged, '--backups', folder, ...at6], '0 at 6'],
+  ] as const) {
+    const target = join(scratch(t), 'restored');
+    assert.match(await run('restore', ...flags, '--data-dir', target), /^0/);
+    assert.equal(await run('kv', 'get', target, 'key'), expected);
+  }
+  flip(pieceOf(10));
+  assert.equal(await run('kv', 'get', folder, 'key'), '3 at 9');
+  assert.match(await run('restore', folder, '--dry-run'), /^4/);
+  assert.match(await run('restore', folder, '--dry-run', '--accept-loss'), /^[03]/);
+});
+
+test('takes no pieces of another history for a member', async (t) => {
+  const { folder, times } = await setUp(t);
+  const other = await FollowedMember.start(t);
+  other.write(...puts(30).map((_, i) => put('key', `other ${i}`)), compact(30));
+  const purged = await other.member.directory({ clusterId: 7n, firstIndex: other.member.lastIndex - 2 });
+  const { exitCode } = await runCommand([
+    'kv',
+    'get',
+    purged,
+    'key',
+    '--backups',
+    folder,
+    '--until',
+    times[6]!.toISOString(),
+  ]);
+  assert.notEqual(exitCode, 0);
+});
