@@ -93,8 +93,10 @@ export class Scans {
     for (const input of sorted) await scans.#add(input, facts);
     const holdsInput = (path: string): boolean =>
       inputs.some((input) => (resolve(input.path) + sep).startsWith(resolve(path) + sep));
+    // The `path` of an archive is that of its unpacked content.
+    const given = new Set(inputs.map(({ name }) => resolve(name)));
     for (const path of sorted.flatMap(listUnusedData)) {
-      if (holdsInput(path)) continue;
+      if (holdsInput(path) || given.has(resolve(path))) continue;
       const found = isFile(path) && (await examineDatabase(facts.database(path), undefined, facts.pacer));
       if (found) scans.unused.set(path, { index: found.index, revision: found.revision });
       if (!holdsDatabase(path) || (found && found.isOpen))

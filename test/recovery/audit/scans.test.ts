@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { copyFileSync, cpSync, readFileSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { test, type TestContext } from 'node:test';
+import { zstdCompressSync } from 'node:zlib';
 import { MemorySource } from '../../../src/base/fs/source.ts';
 import { readMetas } from '../../../src/format/bolt/meta.ts';
 import { plainContext } from '../../../src/context.ts';
@@ -10,6 +11,7 @@ import { describeLosses } from '../../../src/recovery/recover-summary.ts';
 import { filesIn, SEGMENT_0 } from '../../check/directories.ts';
 import { mapDatabase } from '../../fuzz/database-map.ts';
 import { grant, put } from '../../store/apply/state-machine.ts';
+import { sealed } from '../../store/database-builder.ts';
 import { type GradedReport, recoverGraded } from '../../support/graded-recovery.ts';
 import { databasePath, type Request, SimulatedMember, walPath } from '../../support/simulated-member.ts';
 import { puts } from '../../support/workloads.ts';
@@ -64,6 +66,16 @@ test('has no limit beside another member directory only if that is an input too'
     `${old} may hold data of etcd, and must be passed on its own`,
   ]);
   assert.equal((await plan(dataDir, old)).verdict, 'CONSISTENT');
+});
+
+test('has no limit beside a compressed backup only if that is an input too', async (t) => {
+  const [dataDir, later] = await directories(t, put('later'));
+  const backup = join(later, 'backup.db.zst');
+  writeFileSync(backup, zstdCompressSync(sealed(readFileSync(databasePath(dataDir)))));
+  assert.deepEqual((await plan(later)).limits, [
+    `${backup} may hold data of etcd, and must be passed on its own`,
+  ]);
+  assert.deepEqual((await plan(later, backup)).limits, []);
 });
 
 test('doubts a member beside a later copy without meta pages', async (t) => {
