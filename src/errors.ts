@@ -155,6 +155,7 @@ export const CODES = {
   'backup.unencrypted': ['call', 'S3 has not confirmed the server-side encryption of the backup'],
   'backup.logins': ['call', 'the WAL holds the tokens of logins, and would not be encrypted'],
   'backup.altered': ['file', 'the size or the digest of a stored backup contradicts its name'],
+  'backup.pieces': ['file', 'a piece of the WAL is missing, or the pieces contradict a backup'],
   'backup.unchecked': ['call', 'the name of a backup has no digest to compare'],
   'backup.choice': ['call', 'the names in a folder do not show which backups to use'],
   'backup.too-old': ['call', 'the newest backup is older than allowed'],

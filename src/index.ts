@@ -14,6 +14,7 @@ export type { FollowStatus } from './commands/backup/follow/types.ts';
 export type { BackupResult } from './commands/backup/take.ts';
 export { backupLs } from './commands/backup/ls-command.ts';
 export type { BackupLsOptions, BackupLsResult } from './commands/backup/list.ts';
+export type { ListedPieces } from './commands/backup/listed-pieces.ts';
 export type { ListedFall, ListedSeries, ListedSeriesBackup } from './commands/backup/listed-series.ts';
 export { backupPrune } from './commands/backup/prune-command.ts';
 export type { BackupPruneOptions, BackupPrunePlan, BackupPruneResult } from './commands/backup/prune.ts';
@@ -117,6 +118,7 @@ export { verify } from './commands/verify/command.ts';
 export type { VerifiedInput, VerifyResult } from './commands/verify/result.ts';
 export type { InputVerdict } from './check/outcome.ts';
 export type { VerifiedSeries } from './commands/verify/series-row.ts';
+export type { VerifiedPieces } from './commands/verify/verified-pieces.ts';
 export type { VerifyOptions } from './commands/verify/verify-series.ts';
 
 export type { Layer } from './check/report.ts';

@@ -79,3 +79,25 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: 'No proven restore: Prometheus has received no metrics of a drill for 8 days'
+      - alert: EtcdBackupFollowLagging
+        expr: etcdkit_follow_lag_seconds > 120 unless etcdkit_follow_stores_pieces == 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: 'The writes of the last {{ $value | humanizeDuration }} may be missing in {{ $labels.directory }}'
+      # A job that is stopped, or whose host is down, has no current sample. The alert then ends after a day.
+      - alert: EtcdBackupFollowSilent
+        expr: time() - max_over_time(etcdkit_follow_timestamp_seconds[1d]) > 600
+        labels: { severity: warning }
+        annotations:
+          summary: 'The continuous backup to {{ $labels.directory }} has not reported for 10 minutes'
+      - alert: EtcdBackupFollowWithoutPieces
+        expr: etcdkit_follow_stores_pieces == 0
+        labels: { severity: warning }
+        annotations:
+          summary: 'Only backups are stored in {{ $labels.directory }}: the cluster has logins, so pass --encrypt-to'
+      - alert: EtcdBackupPiecesLost
+        expr: etcdkit_backup_piece_losses > 0
+        labels: { severity: warning }
+        annotations:
+          summary: 'Pieces in {{ $labels.directory }} are missing or altered, so some moments may be lost'

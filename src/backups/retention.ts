@@ -101,6 +101,10 @@ export function formatRules(rules: RunRules): string {
 const readCount = ({ rules }: StoredBackup, letter: 'n' | 'p'): number =>
   Number(new RegExp(`${letter}(\\d+)`).exec(rules)?.[1] ?? 0);
 
+/** Returns the length of the periods of the job that has stored a backup, if that job follows the WAL. */
+export const readPeriodSeconds = (backup: StoredBackup): number | undefined =>
+  readCount(backup, 'p') || undefined;
+
 /**
  * Returns the backups of the last `keep` periods. A backup without a period is one by itself. In the scope `own`, each
  * backup counts by the `keep` that it was stored under.

@@ -4,16 +4,16 @@ import { listVisibleNames } from './root.ts';
 import { dataDirOf, type Host, isRancher } from './host.ts';
 import { readStartCommands } from './readers/unit.ts';
 
-/** The unit and the folder of `packaging/nightly`. */
-const BACKUP_UNIT = 'etcdkit-backup.service';
+/** The units and the folder of `packaging/nightly`. */
+const BACKUP_UNITS = ['etcdkit-follow.service', 'etcdkit-backup.service'];
 export const USUAL_BACKUP_DIR = '/var/backups/etcd';
 
 /** Returns the folder of the host's backups, unless it is empty or hidden. */
 export function findBackupDir(host: Host): string | undefined {
   const { root } = host;
-  const ofJob = readStartCommands(root, BACKUP_UNIT).map(findDestination).find(Boolean);
+  const ofJobs = BACKUP_UNITS.map((unit) => readStartCommands(root, unit).map(findDestination).find(Boolean));
   const folders = [
-    ...(ofJob?.startsWith('/') ? [root.resolve(ofJob)] : []),
+    ...ofJobs.flatMap((folder) => (folder?.startsWith('/') ? root.resolve(folder) : [])),
     ...(isRancher(host) ? [join(dataDirOf(host), '../snapshots')] : []),
     root.resolve(USUAL_BACKUP_DIR),
   ];

@@ -11,6 +11,7 @@ import {
   type BackupList,
   EXCLUDED,
   failedList,
+  holdsPieces,
   listBackups,
   listFolderBackups,
   LISTINGS_AT_ONCE,
@@ -200,7 +201,7 @@ function resolveFolder({ path, parents }: Visit): string {
  */
 async function isPartOfParent(name: string, parent: Folder, context: Context): Promise<boolean> {
   if (parent.isMember) return MEMBER_PARTS.includes(name);
-  if (layoutOfCompanion(name, parent.layout)) return true;
+  if (layoutOfCompanion(name, parent.layout) || holdsPieces(name, parent)) return true;
   if (!isGardenerFolder(name)) return isBesideLayout(name, parent.entries);
   const entries = await listFolder(childPath(parent.path, name), context);
   return entries.some((entry) => isGardenerFolder(entry.name) || parseGardenerName(entry.name));

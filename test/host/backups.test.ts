@@ -20,11 +20,18 @@ const EARLIER_JOB = {
   'etc/systemd/system/etcdkit-backup.service':
     '[Service]\nExecStart=/usr/local/bin/etcdkit backup /srv/old $BACKUP_FLAGS \\\n  --keep=7\n',
 };
+const FOLLOWING_JOB = {
+  'etc/systemd/system/etcdkit-follow.service': readFileSync(
+    join(projectRoot(), 'packaging/nightly/etcdkit-follow.service'),
+  ),
+  'etc/etcdkit.env': 'DESTINATION=/srv/f\n',
+};
 const K3S = 'var/lib/rancher/k3s/server/db';
 
 for (const [expected, files] of [
   ['/srv/b', { ...UNIT, ...MOVED_JOB, 'srv/b/a.db': '', 'var/backups/etcd/a.db': '' }],
   ['/srv/my backups', { ...UNIT, ...withDestination('/srv/my backups'), 'srv/my backups/a.db': '' }],
+  ['/srv/f', { ...UNIT, ...FOLLOWING_JOB, 'srv/f/a.db': '', 'var/backups/etcd/a.db': '' }],
   ['/srv/old', { ...UNIT, ...EARLIER_JOB, 'srv/old/a.db': '', 'var/backups/etcd/a.db': '' }],
   ['/var/backups/etcd', { ...UNIT, 'var/backups/etcd/a.db': '' }],
   [`/${K3S}/snapshots`, { [`${K3S}/etcd/config`]: `data-dir: /${K3S}/etcd`, [`${K3S}/snapshots/a`]: '' }],

@@ -2,20 +2,37 @@
 // promtool.
 // @needs etcd
 import assert from 'node:assert/strict';
-import { spawnSync } from 'node:child_process';
-import { chmodSync, chownSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { spawn, spawnSync } from 'node:child_process';
+import { once } from 'node:events';
+import {
+  chmodSync,
+  existsSync,
+  rmSync,
+  chownSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { gzipSync } from 'node:zlib';
 import { parse, stringify } from 'yaml';
+import { followGauges } from '../../src/commands/backup/print.ts';
+import { metricsText } from '../../src/ui/print/metrics.ts';
+import { BIN } from '../cli/program.ts';
 import { backupName } from '../support/backup-names.ts';
 import { debianPackages } from '../oracle/debian.ts';
 import { changeValue, HOUR_MS, writeBackup } from '../support/backup-series.ts';
 import { startBackupSource } from '../support/backup-source.ts';
 import { runCommand } from '../support/command.ts';
+import { steadyFolder } from '../support/piece-folder.ts';
 import { projectRoot } from '../support/project.ts';
 import { scratch } from '../support/scratch.ts';
+import { serveAt } from '../support/served.ts';
 import { unwrapped } from '../support/text.ts';
+import { until } from '../support/wait.ts';
 import { IMAGE_USER, type Mount, type Outcome, runInImage, runInRoot, unpackedImage } from './image.ts';
 
 const MANIFESTS = join(projectRoot(), 'packaging', 'nightly');
@@ -81,10 +98,15 @@ function metricsIn({ metrics }: Volumes, name = 'etcdkit.prom'): string {
 /** Asserts which alerts fire if Prometheus scrapes `metrics` for some hours after the check. Samples of `/gone` end sooner. */
 function assertAlerts(t: TestContext, metrics: string, expected: readonly string[], hours = 23): void {
   // promtool's clock starts at 0, so all times are shifted by the time of the check.
-  const checked = Number(/^etcdkit_(?:backup_check|drill)_timestamp_seconds\S* (\d+)$/m.exec(metrics)?.[1]);
+  const checked = Number(
+    /^etcdkit_(?:backup_check|drill|follow)_timestamp_seconds\S* (\d+)$/m.exec(metrics)?.[1],
+  );
+  // A job that follows renews its time, unless its directory is `/hung`.
+  const stepOf = (series: string): number =>
+    /^etcdkit_follow_timestamp(?!.*\/hung")/.test(series) ? 300 : 0;
   const inputs = Array.from(metrics.matchAll(/^(etcdkit_.*) (\S+)$/gm), ([, series, value]) => ({
     series,
-    values: `${Number(value) - (series!.includes('_timestamp_') ? checked : 0)}+0x${(series!.includes('/gone"') ? 2 : hours) * 12}`,
+    values: `${Number(value) - (series!.includes('_timestamp_') ? checked : 0)}+${stepOf(series!)}x${(series!.includes('/gone"') ? 2 : hours) * 12}`,
   }));
   const firing = {
     expr: 'count by (alertname) (ALERTS{alertstate="firing"})',
@@ -333,6 +355,55 @@ for (const [name, hoursBySource, code, alerts] of LISTS)
     }
   });
 
+test('the service that follows stores pieces, raises no alert, and stops cleanly', async (t) => {
+  const unit = unitWithMetrics('etcdkit-follow.service');
+  const setting = (name: string): string[] => new RegExp(`^${name}=(.*)`, 'm').exec(unit)![1]!.split(/ +/);
+  const root = scratch(t);
+  const { server, endpoint } = await serveAt(join(root, 'data'));
+  t.after(() => server.stop(0));
+  await runCommand(['ctl', 'put', 'a', '1', '--endpoints', endpoint]);
+  const words = setting('ExecStart').slice(1);
+  const args = words.map((word) => word.replace('/var/backups/', '').replace(`${EXPORTED}/`, ''));
+  const flags = [`--endpoints=${endpoint}`, '--data-dir=data', '--interval=100ms'];
+  const job = spawn(process.execPath, [BIN, ...args, ...flags], { cwd: root, stdio: 'ignore' });
+  t.after(() => job.kill('SIGKILL'));
+  const ended = once(job, 'close');
+  const path = join(root, 'etcdkit-follow.prom');
+  const read = (): string => (existsSync(path) ? readFileSync(path, 'utf8') : '');
+  await until(() => job.exitCode !== null || /^etcdkit_backup_job_success\S* 1$/m.test(read()));
+  const metrics = read();
+  job.kill('SIGTERM');
+  const [code] = await ended;
+  assert.ok(setting('SuccessExitStatus').includes(String(code)), `exit code ${code}`);
+  assert.deepEqual([setting('Restart'), setting('StartLimitIntervalSec')], [['always'], ['0']]);
+  assert.match(readdirSync(join(root, 'etcd/pieces')).join(), /\.wal\.zst$/);
+  assert.match(readdirSync(join(root, 'etcd')).join(), /-n24d14p3600-.*\.db\.zst/);
+  promtool(['check', 'metrics'], metrics);
+  assertAlerts(t, metrics, ['CheckAbsent']);
+});
+
+for (const [name, directory, over, alerts] of [
+  ['a lag of a minute', '/b', { lagMs: 60_000 }, []],
+  ['a lag of an hour', '/b', { lagMs: HOUR_MS }, ['FollowLagging']],
+  ['logins without encryption', '/b', { lagMs: HOUR_MS, storesPieces: false }, ['FollowWithoutPieces']],
+  ['a job that hangs', '/hung', {}, ['FollowSilent']],
+  ['a job whose metrics end', '/gone', {}, ['FollowSilent']],
+] as const)
+  test(`the alerts of the job that follows judge ${name}`, async (t) => {
+    const status = { lagMs: 0, storesPieces: true, backup: null, backupAt: null, failure: null, ...over };
+    assertAlerts(t, await metricsText(followGauges(status), directory), ['CheckAbsent', ...alerts]);
+  });
+
+test('the list of a job that follows alerts on a missing piece', async (t) => {
+  const { path, pieces } = await steadyFolder(t, join(scratch(t), 'dest'));
+  const list = async (): Promise<string> =>
+    (await runCommand(['backup', 'ls', path, '--max-age=26h', '-w', 'prometheus'])).stdout;
+  promtool(['check', 'metrics'], await list());
+  assertAlerts(t, await list(), []);
+  rmSync(pieces[2]!);
+  assertAlerts(t, await list(), ['PiecesLost']);
+});
+
 test('the CronJob tries etcd again until it answers', async (t) => {
   const [wait] = podOf('backup-cronjob.yaml').initContainers;
   const source = await startBackupSource(t);
@@ -354,11 +425,12 @@ test('no job repeats a backup', () => {
 });
 
 test('each job takes its destination from one variable, and can reach S3', () => {
-  for (const job of ['backup', 'verify', 'list', 'drill']) {
+  for (const job of ['backup', 'follow', 'verify', 'list', 'drill']) {
     const unit = manifest(`etcdkit-${job}.service`);
     assert.deepEqual(unit.match(/^.*\/var\/backups.*/gm), ['Environment=DESTINATION=/var/backups/etcd']);
     for (const line of unit.match(/^ExecStart=.*/gm)!) assert.match(line, / \$\{DESTINATION\} /);
     assert.doesNotMatch(unit, /^PrivateNetwork/m);
+    if (job === 'follow') continue;
 
     const cronJob = manifest(job === 'verify' ? 'cronjob.yaml' : `${job}-cronjob.yaml`);
     const { initContainers = [], containers } = parse(cronJob).spec.jobTemplate.spec.template.spec;

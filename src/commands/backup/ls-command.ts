@@ -18,7 +18,7 @@ import { RETENTION_FLAGS } from './retention-flags.ts';
 const FLAGS = {
   ...RETENTION_FLAGS,
   source: { kind: 'text', text: 'List only the backups of this source' },
-  check: { kind: 'boolean', text: 'Read each backup, and compare it with the digest in its name' },
+  check: { kind: 'boolean', text: 'Read each backup and piece, and compare it with the digest in its name' },
   'max-age': SHARED_FLAGS['max-age'],
   'write-out': { ...METRICS_FLAGS['write-out'], isCommandOnly: true },
   output: { ...METRICS_FLAGS.output, isCommandOnly: true },
@@ -29,6 +29,7 @@ export const backupLsCommand = defineOperation({
   summary: 'List the backups in a directory or a bucket, and check them without a key',
   detail: [
     'Shows each series, which is the backups of one source, with their time, revision, key count and size. It exits with 3 if a file has another size than its name says. With --check, it also compares the digest. Only verify reads the content.',
+    'For the pieces of --follow, it shows the windows in which any moment can be restored, and the gaps. It exits with 3 if a piece of the kept periods is missing or altered. Of a long run of backups in a window, it prints the first and the last; -w table has all.',
     'With a --keep flag, it shows why each backup stays, or that a run with these flags would prune it. It removes nothing. The next run also counts its own backup.',
     'With --max-age, it exits with 1 if the newest usable backup of a series is older. If another series has a recent backup of that cluster, it only warns.',
   ],
@@ -50,7 +51,7 @@ export const backupLsCommand = defineOperation({
   run,
 });
 
-/** Lists the backups that `backup` has stored in a directory or at an `s3://` prefix. An old or damaged one is no error, so check `tooOld`, `alteredPaths` and `uncheckedPaths`. Throws `io.` and `s3.` errors. */
+/** Lists the backups that `backup` has stored in a directory or at an `s3://` prefix. An old or damaged one is no error, so check `tooOld`, `alteredPaths`, `uncheckedPaths` and `pieces.losses`. Throws `io.` and `s3.` errors. */
 export const backupLs = backupLsCommand.call;
 
 async function run(
@@ -74,12 +75,18 @@ async function run(
 }
 
 function findFailure(result: BackupLsResult, call: CommandCall<typeof FLAGS>): ToolError | undefined {
-  const { destination, alteredPaths, uncheckedPaths, tooOld } = result;
+  const { destination, alteredPaths, uncheckedPaths, pieces, tooOld } = result;
   const hint = step('to check their content', sh`etcdkit verify ${argument(destination)} --summary`);
   if (alteredPaths.length > 0) {
     const message = `${destination} has ${plural(alteredPaths.length, 'backup')} that changed after being stored`;
     return new CorruptError('backup.altered', message, {
       hint: 'fetch such a file again from another copy, or delete it',
+    });
+  }
+  if (pieces && pieces.losses.length > 0) {
+    const message = `${destination} has missing or altered pieces in ${plural(pieces.losses.length, 'place')}`;
+    return new CorruptError('backup.pieces', message, {
+      hint: 'fetch them again from another copy; otherwise this error ends when they expire',
     });
   }
   if (tooOld)

@@ -15,6 +15,7 @@ export const backupPruneCommand = defineOperation({
   detail: [
     'A run of backup prunes only what was stored under its own rules. This command applies the --keep flags to all backups of the source, also to those of other jobs and of earlier releases. It shows the plan, and asks.',
     'The pinned backups stay, such as the one before a loss of data. To remove one, name it.',
+    'The pieces of --follow stay as far back as the backups of --keep.',
     'For the backups of a release before 0.3.0, the source is the cluster id.',
   ],
   operands: {
@@ -61,17 +62,20 @@ export const backupPruneCommand = defineOperation({
  */
 export const backupPrune = backupPruneCommand.call;
 
-function planText({ series, warnings }: BackupPrunePlan): string {
+function planText({ series, expiredPieceCount, warnings }: BackupPrunePlan): string {
   const tables = series.map((listed) => seriesText(listed, true));
+  if (expiredPieceCount > 0) tables.push(`${plural(expiredPieceCount, 'piece')} to prune\n`);
   return [...tables, ...warnings.map((warning) => wrapped('Warning: ', warning, 2))].join('');
 }
 
 function resultText(result: BackupPruneResult): string {
-  const { series, prunedPaths, hasOldVersions, dryRun } = result;
-  if (prunedPaths.length === 0) return `${planText(result)}${dryRun ? 'dry run: ' : ''}nothing was removed\n`;
+  const { series, prunedPaths, expiredPieceCount, hasOldVersions, dryRun } = result;
+  if (dryRun || prunedPaths.length + expiredPieceCount === 0)
+    return `${planText(result)}${dryRun ? 'dry run: ' : ''}nothing was removed\n`;
   const keptCount = series.flatMap(({ backups }) => backups).length - prunedPaths.length;
+  const pieces = expiredPieceCount > 0 ? ` and ${plural(expiredPieceCount, 'piece')}` : '';
   return [
-    `removed ${plural(prunedPaths.length, 'backup')}\n`,
+    `removed ${plural(prunedPaths.length, 'backup')}${pieces}\n`,
     hasOldVersions ? oldVersionsLine() : '',
     labeledLine('kept', plural(keptCount, 'backup')),
   ].join('');

@@ -13,10 +13,12 @@ import { listSeriesWarnings } from '../../backups/warnings.ts';
 import { plural } from '../../base/text/humanize.ts';
 import type { Context } from '../../context.ts';
 import { RefusedError, ToolError, UsageError } from '../../errors.ts';
+import { listStreams } from '../../input/pieces.ts';
 import { confirmPlan } from '../../ui/confirm.ts';
 import { flagText } from '../../ui/flags.ts';
 import type { RunOptions } from '../../ui/options.ts';
 import { openDestination } from './destination.ts';
+import { countExpiredPieces } from './listed-pieces.ts';
 import { type ListedSeries, toListedSeries } from './listed-series.ts';
 import { listDestination, toListedFiles } from './listing.ts';
 import { prunePieces, removeBackups } from './removal.ts';
@@ -43,6 +45,8 @@ export interface BackupPrunePlan {
   destination: string;
   /** The series of the source. A backup without a reason in `keptFor` is to be removed. */
   series: ListedSeries[];
+  /** Number of the pieces of `backup --follow` that no recent backup needs afterwards. They are removed too. */
+  expiredPieceCount: number;
   /** Open falls, and a source that two clusters share. */
   warnings: string[];
 }
@@ -72,13 +76,19 @@ export async function backupPrune(
       `backup prune needs a ${flagText('keep')} flag, or the name of a backup`,
     );
   const planned = await planPruning(folder, options, context);
+  const followed = planned.filter(([{ backups }]) => backups.some(isFollowed));
+  const streams = followed.length > 0 ? await listStreams(folder, context) : [];
+  // Without this rule, only the job knows which backups are recent.
+  const rules = { ...options, scope: options.keep === undefined ? 'own' : 'all' } as const;
   const plan: BackupPrunePlan = {
     destination: folder,
     series: planned.map(([series, retention]) => toListedSeries(series, retention)),
+    expiredPieceCount: countExpiredPieces(followed, streams, rules),
     warnings: listSeriesWarnings(planned.map(([series]) => series)),
   };
   const expired = listAllExpired(planned);
-  if (dryRun || expired.length === 0) return { ...plan, dryRun, prunedPaths: [], hasOldVersions: false };
+  if (dryRun || expired.length + plan.expiredPieceCount === 0)
+    return { ...plan, dryRun, prunedPaths: [], hasOldVersions: false };
   options.onPlan?.(plan);
   if (!options.yes) {
     await confirmPlan(plan, options);
@@ -88,10 +98,7 @@ export async function backupPrune(
   const removal = await removeBackups(destination, expired, context);
   const { removedPaths } = removal;
   let { failure } = removal;
-  // Without this rule, only the job knows which backups are recent.
-  const scope = options.keep === undefined ? 'own' : 'all';
-  for (const [series] of planned.filter(([{ backups }]) => backups.some(isFollowed)))
-    failure ??= await prunePieces(folder, { series, expired }, { ...options, scope }, context);
+  for (const [series] of followed) failure ??= await prunePieces(folder, { series, expired }, rules, context);
   if (failure) {
     const message = `${failure.message}; ${removedPaths.length} of ${plural(expired.length, 'backup')} are removed`;
     throw new ToolError(failure.code, message, { hint: 'run the command again', cause: failure });

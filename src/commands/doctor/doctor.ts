@@ -1,12 +1,13 @@
 /** `doctor`: explains why the etcd of this host is down, from its own facts or from recorded ones. It changes nothing. */
 import type { Context } from '../../context.ts';
 import type { Diagnosis } from '../../host/doctor/diagnosis.ts';
+import type { DoctorFacts } from '../../host/doctor/facts.ts';
 import type { Cause } from '../../host/doctor/report.ts';
 import { saveFacts } from '../../host/doctor/saved-facts.ts';
 import { contradiction } from '../../ui/flags.ts';
 import { findSetOption } from '../../ui/options.ts';
 import { diagnoseHost, readDiagnosisOptions, replayFacts } from '../../host/doctor/examine.ts';
-import type { DoctorCause, DoctorOptions, DoctorResult } from './types.ts';
+import type { DoctorCause, DoctorOptions, DoctorResult, DoctorWal } from './types.ts';
 
 const TIMEOUT_MS = 2000;
 const VERDICTS = { HEALTHY: 'healthy', 'CAUSE FOUND': 'cause-found', UNDECIDED: 'undecided' } as const;
@@ -41,9 +42,21 @@ export function toDoctorResult(diagnosis: Diagnosis): DoctorResult {
     installations: facts.installations ?? [],
     memberCount: diagnosis.memberCount || null,
     running: facts.isRunning || (facts.unobserved === undefined ? false : null),
+    wal: toDoctorWal(facts),
     lastError: facts.lastError ?? null,
     notes: diagnosis.notChecked,
     facts: saveFacts(facts),
+  };
+}
+
+function toDoctorWal({ store, status }: DoctorFacts): DoctorWal | null {
+  if (!store.walReach) return null;
+  const { firstIndex, beganByMs } = store.walReach;
+  const { index } = status ?? store;
+  return {
+    firstIndex,
+    appliedCount: index < firstIndex ? null : index - firstIndex + 1,
+    beganByAt: beganByMs === undefined ? null : new Date(beganByMs).toISOString(),
   };
 }
 

@@ -1,11 +1,12 @@
 /** Formats the report of `doctor`. Only a command stands on a line that starts with five spaces. */
 import { plural } from '../../base/text/humanize.ts';
+import { timeText } from '../../base/text/time.ts';
 import { NO_VOTER_TO_SPARE } from '../../host/doctor/causes.ts';
 import type { DoctorFacts } from '../../host/doctor/facts.ts';
 import { wrapped, memberText } from '../../ui/print/text.ts';
 import type { Step } from '../../base/text/step.ts';
 import { type MemberColumn, membersTable } from '../../ui/print/members.ts';
-import type { DoctorCause, DoctorMember, DoctorResult } from './types.ts';
+import type { DoctorCause, DoctorMember, DoctorResult, DoctorWal } from './types.ts';
 
 const LABEL_WIDTH = 14;
 const COMMAND_INDENT = '     ';
@@ -36,6 +37,12 @@ function hostLines({ cause, members: [own], memberCount }: DoctorResult, facts: 
   // Without a manifest, the name and the state are unknown.
   const lines = cause?.id === 'manifest-invalid' ? [] : [member.join(', ')];
   return labelled('host', [`${host.kind}, ${host.source}`]) + labelled('member', lines);
+}
+
+function describeWal({ firstIndex, appliedCount, beganByAt }: DoctorWal): string {
+  const length = appliedCount === null ? '' : `${plural(appliedCount, 'entry', 'entries')}, `;
+  const time = beganByAt === null ? '' : `, from before ${timeText(beganByAt)}`;
+  return `reaches back ${length}to entry ${firstIndex}${time}`;
 }
 
 /** Shows the versions and the cluster ids only if they differ, and the hashes only if there are any. */
@@ -74,6 +81,7 @@ export function doctorText(result: DoctorResult, { isReplay = false } = {}): str
       result.installations.map(({ name, state }) => `${name}: ${state}`),
     ),
     hostLines(result, facts),
+    labelled('WAL', result.wal ? [describeWal(result.wal)] : []),
     labelled('proof', cause?.proof ?? []),
     labelled('last error', verdict === 'undecided' ? [lastError] : []),
     members.length > 1 ? membersLines(members) : '',

@@ -33,12 +33,24 @@ export interface DoctorResult extends Warned {
   memberCount: number | null;
   /** Whether etcd runs. Null if its process could not be observed. */
   running: boolean | null;
+  /** The reach of this member's WAL. Null if it has no readable entry. */
+  wal: DoctorWal | null;
   /** The last error in the log of etcd. */
   lastError: string | null;
   /** A sentence for each check that did not run. */
   notes: string[];
   /** The observations, without secrets. They are a stored format for a replay, with names of their own. */
   facts: object;
+}
+
+/** The start of a WAL. A backup from after it can be continued with `recover`. */
+export interface DoctorWal {
+  /** Index of its first entry. */
+  firstIndex: number;
+  /** Number of entries from there to the position of the member. Null if that is unknown or earlier. */
+  appliedCount: number | null;
+  /** A time before which that entry was written. Null if the WAL has only one segment. */
+  beganByAt: string | null;
 }
 
 /** A fault that `doctor` has found. */

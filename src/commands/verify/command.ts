@@ -14,7 +14,14 @@ import type { ReportValue } from '../../ui/report-entry.ts';
 import { CONNECTION_FLAGS, SHARED_FLAGS } from '../../ui/shared-flags.ts';
 import { fleetEntries, printSeries, seriesCountLine } from './print-fleet.ts';
 import { summaryGauges } from './print-metrics.ts';
-import { backupCountLine, backupEntry, backupLines, noticeLines, worstFirst } from './print-summary.ts';
+import {
+  backupCountLine,
+  backupEntry,
+  backupLines,
+  noticeLines,
+  piecesLine,
+  worstFirst,
+} from './print-summary.ts';
 import { judgedInput } from './print-verify.ts';
 import type { VerifiedInput, VerifyResult } from './result.ts';
 import type { VerifyOptions } from './verify-series.ts';
@@ -64,6 +71,7 @@ export const verifyCommand = defineOperation({
   detail: [
     'Reads every byte once, without locking or changing anything, and checks the SHA-256, pages, revisions, values and schema. For a data directory it also checks the WAL and compares the database with it.',
     'An archive or a bundle is unpacked to TMPDIR first, and - reads standard input. Any other directory, and a prefix in S3, stands for the backups in it.',
+    'In a folder of backup --follow, it also reads the pieces, replays each backup to the next one, and compares their hashes. TMPDIR then holds two backups at a time.',
     'Prints one verdict per input: GOOD, DAMAGED, UNCHECKED, CHANGED WHILE READ, or with --endpoints FOREIGN. With --quiet, it prints only warnings, the inputs that are not good or have a warning, and a backup that is too old.',
     'Exits with 3 if anything is damaged. Otherwise exits with 1 if a backup is missing, unchecked, too old or of another cluster.',
   ],
@@ -155,7 +163,11 @@ function printTotals(
   if (hasText && summary)
     writeVerdicts(call, backupLines(worstFirst(result.inputs.filter((input) => isShown(call, input)))));
   for (const line of noticeLines(result, { quiet, maxAge: call.given.get('max-age') })) writeNotice(line);
-  if (hasText && !quiet) writeReport(result.fleet ? seriesCountLine(result.fleet) : backupCountLine(result));
+  if (!hasText || quiet) return;
+  writeReport(
+    result.pieces.map(piecesLine).join('') +
+      (result.fleet ? seriesCountLine(result.fleet) : backupCountLine(result)),
+  );
 }
 
 /** Returns the gauges for the file of a check that an error has prevented, such as an unreadable identity. */

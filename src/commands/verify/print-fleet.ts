@@ -1,7 +1,9 @@
 /** Prints the result of `verify --recursive`: one row for each folder, and the totals. */
+import { PIECES_FOLDER } from '../../backups/piece-name.ts';
 import { escapeControls } from '../../base/text/go-text.ts';
 import { plural } from '../../base/text/humanize.ts';
 import { timeText } from '../../base/text/time.ts';
+import { childPath } from '../../input/folder-entry.ts';
 import type { CommandCall } from '../../ui/command.ts';
 import { writeNotice, writeReport } from '../../ui/output.ts';
 import { encodeJson } from '../../ui/print/json.ts';
@@ -48,7 +50,8 @@ function describeSeries(series: VerifiedSeries): string {
   const { goodCount, failures, newestAt, revision, alarms } = series;
   const [worst] = failures;
   if (worst?.path === series.path && goodCount === 0) return worst.reason;
-  const backups = plural(goodCount + failures.length, 'backup');
+  const failed = failures.filter(({ path }) => path !== childPath(series.path, PIECES_FOLDER));
+  const backups = plural(goodCount + failed.length, 'backup');
   const figures = [
     worst ? `${goodCount} of ${backups} good` : backups,
     newestAt === null ? [] : `newest ${timeText(newestAt)}`,

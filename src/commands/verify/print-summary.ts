@@ -9,12 +9,13 @@ import { inOrderOfTime } from '../../backups/order.ts';
 import { isNamedAsBackup } from '../../backups/layouts.ts';
 import { flagText } from '../../ui/flags.ts';
 import { shortNames } from '../../ui/print/short-paths.ts';
-import { wrapped } from '../../ui/print/text.ts';
+import { headLine, wrapped } from '../../ui/print/text.ts';
 import type { ReportEntry } from '../../ui/report-entry.ts';
 import type { JudgedText } from '../../ui/print/verdict-colours.ts';
 import { summarizeWarnings, type VerifiedInput, type VerifyResult } from './result.ts';
 import type { VerifiedSeries } from './series-row.ts';
 import { BACKUP_STATES, type BackupState } from './states.ts';
+import type { VerifiedPieces } from './verified-pieces.ts';
 
 /** Returns the state under which an input is counted. */
 function toState({ verdict }: VerifiedInput): BackupState {
@@ -34,9 +35,9 @@ export function worstFirst(inputs: readonly VerifiedInput[]): VerifiedInput[] {
   return BACKUP_STATES.flatMap((state) => newestFirst.filter((input) => toState(input) === state));
 }
 
-/** Returns the number of inputs in a state. */
-function countState({ inputs }: VerifyResult, state: BackupState): number {
-  return inputs.filter((input) => toState(input) === state).length;
+/** Returns the inputs without those that stand for pieces. */
+function listBackupInputs({ inputs, pieces }: VerifyResult): VerifiedInput[] {
+  return inputs.filter((input) => !pieces.some(({ path }) => path === input.path));
 }
 
 /** Reduces the result for one series to the figures of its row and its metrics. */
@@ -117,15 +118,32 @@ function describeProblem({ path, findings, cluster, steps }: VerifiedInput): str
   return steps.map(({ text, commands }) => [text, ...commands].join(': ')).join('; ');
 }
 
+/** Returns the line of good pieces. Other pieces are an input. */
+export function piecesLine({ path, verdict, pieceCount, replays }: VerifiedPieces): string {
+  if (verdict !== 'good') return '';
+  const equalCount = replays.filter(({ outcome }) => outcome === 'equal').length;
+  const last = replays.at(-1);
+  const goals = [
+    equalCount > 0 ? `to ${plural(equalCount, 'backup')} with equal hashes` : [],
+    last?.outcome === 'ended' ? `to revision ${last.revision}` : [],
+  ].flat();
+  const replayed = goals.length > 0 ? `replayed ${goals.join(', and ')}` : 'not replayed';
+  const rest = last?.outcome === 'unlinked' ? '; the last ones continue no backup' : '';
+  return headLine(path, `${plural(pieceCount, 'piece')}, ${replayed}${rest}`);
+}
+
 /** Returns the last line, such as `50 backups: 44 good, 6 damaged`. Other states are named only if they occur. */
 export function backupCountLine(result: VerifyResult): string {
-  const count = (state: BackupState): number => countState(result, state);
-  const backups = plural(result.inputs.length - count('missing'), 'backup');
+  const inputs = listBackupInputs(result);
+  const count = (state: BackupState): number => inputs.filter((input) => toState(input) === state).length;
+  const backups = plural(inputs.length - count('missing'), 'backup');
+  const faults = new Set(result.pieces.flatMap(({ verdict }) => (verdict === 'good' ? [] : verdict)));
   return [
     `${backups}: ${withCommas(count('good'))} good, ${withCommas(count('damaged'))} damaged`,
     count('unchecked') > 0 ? `, ${count('unchecked')} unchecked` : '',
     count('foreign') > 0 ? `, ${count('foreign')} of another cluster` : '',
     count('missing') > 0 ? `; ${plural(count('missing'), 'path')} without a backup` : '',
+    faults.size > 0 ? `; pieces are ${[...faults].join(' or ')}` : '',
     result.tooOld && result.newest !== null
       ? `; ${isNewestOld(result) ? 'the newest' : 'one series'} is too old`
       : '',
@@ -149,7 +167,7 @@ export function noticeLines(
   return [
     ...skippedLines,
     ...warnings.filter((warning) => !inVerdicts.has(warning)).map((warning) => `Warning: ${warning}`),
-    ...(inputs.some(mayBeOther)
+    ...(listBackupInputs(result).some(mayBeOther)
       ? [`To skip a file that is not meant to be a backup, add ${flagText('exclude')} GLOB.`]
       : []),
     ...(tooOld ? [`Error: ${describeAge(result, `${flagText('max-age')} ${maxAge}`)}`] : []),

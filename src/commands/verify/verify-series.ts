@@ -3,6 +3,7 @@ import { basename } from 'node:path';
 import { catalog, type Series } from '../../backups/catalog.ts';
 import { parseBackupName } from '../../backups/name.ts';
 import { chooseNewest } from '../../backups/newest.ts';
+import { PIECES_FOLDER } from '../../backups/piece-name.ts';
 import { isDirectory } from '../../base/fs/directory.ts';
 import { sh } from '../../base/text/shell.ts';
 import { step } from '../../base/text/step.ts';
@@ -17,6 +18,7 @@ import {
   type ListOptions,
   noBackupError,
 } from '../../input/backup-list.ts';
+import { childPath } from '../../input/folder-entry.ts';
 import { type ConnectionOptions, readConnection } from '../../ui/connection-flags.ts';
 import { flagText } from '../../ui/flags.ts';
 import type { RunOptions } from '../../ui/options.ts';
@@ -28,6 +30,8 @@ import {
   summarizeBackups,
 } from './backup-summary.ts';
 import type { FleetOptions } from './fleet.ts';
+import type { PieceCheck } from './piece-check.ts';
+import type { VerifiedPieces } from './verified-pieces.ts';
 import { summarizeWarnings, toVerifiedInput, type VerifiedInput, type VerifyResult } from './result.ts';
 import { unreadableReport } from '../../check/repair-advice.ts';
 import { isWholeWal, verifySnapshot, type VerifySnapshotOptions } from '../../check/verify-input.ts';
@@ -77,11 +81,12 @@ const SIGNS_OF_REMOVAL: readonly ErrorCode[] = ['io.not-found', 's3.changed'];
 
 interface SeriesOptions
   extends Pick<VerifyOptions, 'exclude' | 'maxAge' | 'onInput'>, Pick<ListOptions, 'isNightly'> {
-  verify(backup: ListedBackup): Promise<VerifyReport>;
+  checks?: VerifySnapshotOptions;
+  verify(backup: ListedBackup, context: Context): Promise<VerifyReport>;
 }
 
 /** A summary, with the result of each input in the order of the check. */
-export type VerifiedBackups = BackupSummary & { inputs: VerifiedInput[] };
+export type VerifiedBackups = BackupSummary & { inputs: VerifiedInput[]; pieces: VerifiedPieces[] };
 
 /** Verifies the inputs in order. Damage is part of the result. */
 export async function verifyInputs(
@@ -97,15 +102,18 @@ export async function verifyInputs(
   // A summary has one line per backup, so notices about unpacking go to the log.
   const context = summary ? { ...outer, notice: (line: string) => outer.log.info({}, line) } : outer;
   let hasMember: Promise<boolean> | undefined;
-  const verifyListed = async ({ path }: ListedBackup): Promise<VerifyReport> => {
+  const verifyListed = async ({ path }: ListedBackup, inner: Context): Promise<VerifyReport> => {
     const walDir = options.walDir ?? (await findHostWal(path, outer));
-    const report = await verifyInput(path, { ...checks, walDir }, context);
+    const report = await verifyInput(path, { ...checks, walDir }, inner);
     const canRestoreMember =
       report.next.step?.kind === 'restore' && (await (hasMember ??= findMember(outer)));
     return { ...report, next: { ...report.next, inputFlags: context.inputFlags ?? sh``, canRestoreMember } };
   };
   const verifyLists = async (lists: readonly BackupList[]): Promise<VerifyResult> =>
-    toResult(lists, await verifySeries(lists, { ...options, isNightly, verify: verifyListed }, context));
+    toResult(
+      lists,
+      await verifySeries(lists, { ...options, isNightly, checks, verify: verifyListed }, context),
+    );
   const paths = [inputs].flat();
   if (recursive || options.shard !== undefined) {
     options.onListed?.(paths.map((path) => ({ path, isFolder: true })));
@@ -207,6 +215,7 @@ function toResult(lists: readonly BackupList[], series: VerifiedBackups): Verify
     verdict: isOnlyChanged ? 'changed' : verdict,
     checkedAt: new Date(series.checkedMs).toISOString(),
     inputs,
+    pieces: series.pieces,
     folders: lists.flatMap(({ path, isFolder }) => (isFolder ? path : [])),
     skipped: series.skipped.map(({ path, reason }) => ({ path, reason })),
     newest: series.newest?.path ?? null,
@@ -227,6 +236,7 @@ export async function verifySeries(
 ): Promise<VerifiedBackups> {
   const checked: CheckedBackup[] = [];
   const inputs: VerifiedInput[] = [];
+  const pieces: VerifiedPieces[] = [];
   const skipped = lists.flatMap((list) => list.skipped);
   const listed = lists.flatMap(({ backups, older = [] }) => [...older, ...backups]);
   const series = catalog(listed);
@@ -240,8 +250,10 @@ export async function verifySeries(
   context.expectPhases?.(lists.flatMap(({ backups }) => backups).length);
   for (const list of lists) {
     const countBefore = checked.length;
+    await using pieceCheck = await openPieceCheck(list, options, context);
     for (const backup of list.backups) {
-      const report = await options.verify(backup);
+      const verify = (inner: Context): Promise<VerifyReport> => options.verify(backup, inner);
+      const report = await (pieceCheck?.add(backup.path, verify) ?? verify(context));
       const isMissing = report.findings.some(({ code }) => SIGNS_OF_REMOVAL.includes(code));
       if (list.isFolder && isMissing && !(await isStillListed(backup, list, options, context)))
         skipped.push({ path: backup.path, reason: 'removed during the check' });
@@ -249,12 +261,37 @@ export async function verifySeries(
     }
     if (checked.length === countBefore)
       await add(unreadableReport(list.path, list.error ?? noBackupError(list)));
+    const finished = await pieceCheck?.finish();
+    if (finished) pieces.push(finished.pieces);
+    if (finished?.report) await add(finished.report);
   }
-  const doubts = lists.flatMap(listDoubts);
+  const doubts = lists.flatMap((list) => [...listDoubts(list), ...warnOfNoPieces(list, pieces)]);
   return {
     ...summarizeBackups(checked, { nowMs: Date.now(), maxAgeMs: options.maxAge, skipped, series, doubts }),
     inputs,
+    pieces,
   };
+}
+
+/** The pieces belong to the layer `WAL`. */
+async function openPieceCheck(
+  list: BackupList,
+  { checks = {} }: SeriesOptions,
+  context: Context,
+): Promise<PieceCheck | undefined> {
+  if (!list.hasPieces || checks.layers?.includes('WAL') === false) return undefined;
+  return await (await import('./piece-check.ts')).PieceCheck.open(list, checks, context);
+}
+
+/** This is no damage, because a job can withhold its pieces, and a copy can leave them out. */
+function warnOfNoPieces(list: BackupList, checked: readonly VerifiedPieces[]): string[] {
+  const path = childPath(list.path, PIECES_FOLDER);
+  const isFollowed = parseBackupName(basename(list.backups.at(-1)?.path ?? ''))?.index !== undefined;
+  const own = checked.find((pieces) => pieces.path === path);
+  const isEmpty = own?.verdict === 'good' && own.pieceCount === 0 && !list.older;
+  const isAbsent = !list.hasPieces && !list.skipped.some((skipped) => skipped.path === path);
+  if (!list.isFolder || !isFollowed || !(isEmpty || isAbsent)) return [];
+  return [`${list.path} has no pieces, so only its backups can be restored`];
 }
 
 /** Replaces the advice to restore a backup from after an open fall. */

@@ -5,6 +5,9 @@
 import * as z from 'zod/mini';
 import { CAUSE_IDS } from './causes.ts';
 
+/** The last time that a `Date` can hold. */
+const DATE_MS_MAX = 8.64e15;
+
 const text = z.string();
 const texts = z.array(text);
 const flag = z.boolean();
@@ -104,6 +107,10 @@ const STORE = z.object({
   ...POSITION,
   /** `unused` is a WAL to which no leader has added anything. */
   wal: z.enum(['absent', 'unused', 'used', 'unknown']),
+  /** The first entry of the WAL. If it has several segments, also the time at which the oldest one ended. */
+  walReach: z.optional(
+    z.object({ firstIndex: count, beganByMs: z.optional(count.check(z.lte(DATE_MS_MAX))) }),
+  ),
   /** Whether a first start, and not a restore, has written the WAL. */
   isFounded: flag,
   hasKeys: flag,

@@ -3,7 +3,7 @@ import { mock } from 'node:test';
 import { Registry } from 'prom-client';
 import type { ListedSeriesBackup } from '../../../src/commands/backup/listed-series.ts';
 import { listGauges } from '../../../src/commands/backup/print-list.ts';
-import { backupGauges } from '../../../src/commands/backup/print.ts';
+import { backupGauges, followGauges } from '../../../src/commands/backup/print.ts';
 import { drillGauges } from '../../../src/commands/drill/print.ts';
 import { verify } from '../../../src/commands/verify/command.ts';
 import { summaryGauges } from '../../../src/commands/verify/print-metrics.ts';
@@ -58,6 +58,7 @@ function listLsGauges(): Gauge[] {
   };
   const series = [{ clusterId: '7', source: 'job', backups: [newestBackup], newestBackup, falls: [] }];
   const outcome = {
+    pieces: { pieceCount: 0, sizeBytes: 0, expiredCount: 0, windows: [], gaps: [], losses: [] },
     otherCount: 0,
     alteredPaths: [],
     uncheckedPaths: [],
@@ -84,6 +85,7 @@ export async function describeMetrics(): Promise<Entry[]> {
     ...(await listVerifyGauges()),
     ...listLsGauges(),
     ...backupGauges(undefined),
+    ...followGauges({ lagMs: 0, storesPieces: true, backup: null, backupAt: null, failure: null }),
     ...drillGauges(undefined),
     ...defragGauges(true, [{ endpoint: 'a', tookMs: 1 }]),
   ];

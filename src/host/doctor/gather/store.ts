@@ -26,6 +26,7 @@ import { isNewer, V2_CHECK_SKIP } from '../../../datadir/upgrade.ts';
 import { isUnusedRestore, type NearbyMember } from './nearby.ts';
 import type { Observation } from './observation.ts';
 import { toListedMember } from './peers.ts';
+import { readWalReach } from './wal-reach.ts';
 
 /** The reason why a member is not observed if its process or its files change meanwhile. */
 export const CRASH_LOOP = 'etcd keeps starting and ending; stop its service, and try again';
@@ -49,6 +50,7 @@ export function storeOf(seen: Observation, local: readonly LocalFault[]): StoreF
     data.hasKeyWrites === true || data.wal === 'unknown' || data.isDatabaseUnreadable === true;
   return {
     wal: data.wal,
+    walReach: readWalReach(hostWalDirOf(seen.host)),
     isFounded: data.isBootstrapped === true,
     hasKeys: hasKeys || mayHaveKeys,
     memberId: idText(data.memberId ?? own.metrics?.id),
