@@ -14,7 +14,7 @@ import { type Destination, splitAtGaps, type Stream } from './streams.ts';
 export type GapReason = 'lost' | 'undated' | 'break';
 
 /** A period with both of its ends. */
-export interface Span {
+export interface TimeSpan {
   startMs: number;
   endMs: number;
   state: 'restorable' | GapReason;
@@ -35,7 +35,7 @@ export function findReach(runs: readonly Stream[], index: number): number {
 }
 
 /** Returns the windows and the gaps between them, in order. A loss is also listed outside of those. */
-export function listSpans(destination: Destination): Span[] {
+export function listSpans(destination: Destination): TimeSpan[] {
   const { series, streams } = destination;
   const losses = listLostPieces(destination);
   const backupTimes = series.flatMap(({ past }) => past).map(({ timeMs }) => timeMs);
@@ -44,7 +44,7 @@ export function listSpans(destination: Destination): Span[] {
   const lastMs = findEndMs(destination);
   const times = [...new Set([...backupTimes, ...pieceTimes])].filter((timeMs) => timeMs <= lastMs);
   times.sort((a, b) => a - b);
-  const spans: Span[] = [];
+  const spans: TimeSpan[] = [];
   for (const [at, startMs] of times.entries()) {
     const last = spans.at(-1);
     const goesOn = last?.state === 'restorable' && !turns.has(startMs);
@@ -53,7 +53,7 @@ export function listSpans(destination: Destination): Span[] {
     if (last?.state === state) last.endMs = endMs;
     else spans.push({ startMs, endMs, state });
   }
-  const isShown = ({ state }: Span): boolean => state === 'restorable' || state === 'lost';
+  const isShown = ({ state }: TimeSpan): boolean => state === 'restorable' || state === 'lost';
   return spans.slice(spans.findIndex(isShown), spans.findLastIndex(isShown) + 1);
 }
 
@@ -72,7 +72,11 @@ function listTurns(stream: Stream, backupTimes: readonly number[]): number[] {
   return [...turns, reachedMs];
 }
 
-function judgeMoment(timeMs: number, destination: Destination, losses: readonly PieceLoss[]): Span['state'] {
+function judgeMoment(
+  timeMs: number,
+  destination: Destination,
+  losses: readonly PieceLoss[],
+): TimeSpan['state'] {
   const way = findWay(destination, { timeMs });
   if (!way) return 'break';
   const route = planRoute(way, way.bases[0]!);

@@ -3,7 +3,7 @@ import type { Series } from '../../backups/catalog.ts';
 import type { PieceLoss } from '../../backups/lost-pieces.ts';
 import type { Retention, RetentionRules, RetentionScope } from '../../backups/retention.ts';
 import { listExpiredPieces, type Stream } from '../../backups/streams.ts';
-import type { GapReason, Span } from '../../backups/windows.ts';
+import type { GapReason, TimeSpan } from '../../backups/windows.ts';
 
 /** A period in which any moment can be restored. */
 export interface ListedWindow {
@@ -57,7 +57,7 @@ export function countExpiredPieces(
 
 export function toListedPieces(
   streams: readonly Stream[],
-  { spans, losses, expiredCount }: { spans: Span[]; losses: PieceLoss[]; expiredCount: number },
+  { spans, losses, expiredCount }: { spans: TimeSpan[]; losses: PieceLoss[]; expiredCount: number },
 ): ListedPieces {
   const pieces = streams.flat();
   return {
@@ -72,6 +72,6 @@ export function toListedPieces(
   };
 }
 
-function toListedWindow({ startMs, endMs }: Span): ListedWindow {
+function toListedWindow({ startMs, endMs }: TimeSpan): ListedWindow {
   return { startAt: new Date(startMs).toISOString(), endAt: new Date(endMs).toISOString() };
 }
