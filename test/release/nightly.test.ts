@@ -24,13 +24,14 @@ import { metricsText } from '../../src/ui/print/metrics.ts';
 import { BIN } from '../cli/program.ts';
 import { backupName } from '../support/backup-names.ts';
 import { debianPackages } from '../oracle/debian.ts';
+import { startAlone } from '../oracle/etcd.ts';
+import { write } from '../oracle/followed-cluster.ts';
 import { changeValue, HOUR_MS, writeBackup } from '../support/backup-series.ts';
 import { startBackupSource } from '../support/backup-source.ts';
 import { runCommand } from '../support/command.ts';
 import { steadyFolder } from '../support/piece-folder.ts';
 import { projectRoot } from '../support/project.ts';
 import { scratch } from '../support/scratch.ts';
-import { serveAt } from '../support/served.ts';
 import { unwrapped } from '../support/text.ts';
 import { until } from '../support/wait.ts';
 import { IMAGE_USER, type Mount, type Outcome, runInImage, runInRoot, unpackedImage } from './image.ts';
@@ -359,12 +360,12 @@ test('the service that follows stores pieces, raises no alert, and stops cleanly
   const unit = unitWithMetrics('etcdkit-follow.service');
   const setting = (name: string): string[] => new RegExp(`^${name}=(.*)`, 'm').exec(unit)![1]!.split(/ +/);
   const root = scratch(t);
-  const { server, endpoint } = await serveAt(join(root, 'data'));
-  t.after(() => server.stop(0));
-  await runCommand(['ctl', 'put', 'a', '1', '--endpoints', endpoint]);
+  const server = await startAlone('3.6', { dataDir: scratch(t) });
+  t.after(() => server.kill());
+  await write(server);
   const words = setting('ExecStart').slice(1);
   const args = words.map((word) => word.replace('/var/backups/', '').replace(`${EXPORTED}/`, ''));
-  const flags = [`--endpoints=${endpoint}`, '--data-dir=data', '--interval=100ms'];
+  const flags = [`--endpoints=${server.endpoint}`, `--data-dir=${server.dataDir}`, '--interval=100ms'];
   const job = spawn(process.execPath, [BIN, ...args, ...flags], { cwd: root, stdio: 'ignore' });
   t.after(() => job.kill('SIGKILL'));
   const ended = once(job, 'close');
@@ -465,8 +466,10 @@ test('the manifests require no path of the host but the backups and three TLS fi
     assert.doesNotMatch(manifest(name), /^(?:EnvironmentFile|ReadWritePaths)=(?:.* )?\//m);
 });
 
-test('the guide links to every manifest', () => {
+test('the guides name every manifest', () => {
   const page = readFileSync(join(projectRoot(), 'docs/guides/backups.md'), 'utf8');
   const linked = page.match(/(?<=\]\(\.\.\/\.\.\/packaging\/nightly\/)[^)]+/g)!;
-  assert.deepEqual(linked.sort(), readdirSync(MANIFESTS).sort());
+  const other = readFileSync(join(projectRoot(), 'docs/guides/continuous-backup.md'), 'utf8');
+  const named = new Set([...linked, ...other.match(/(?<=packaging\/nightly\/)[\w.-]+/g)!]);
+  assert.deepEqual([...named].sort(), readdirSync(MANIFESTS).sort());
 });

@@ -26,7 +26,7 @@ test('the reference lists exactly the metrics that exist', async () => {
   const text = await formatMetrics('c');
   const page = readFileSync(join(projectRoot(), 'docs/reference/metrics.md'), 'utf8');
   assert.deepEqual(
-    page.match(/(?<=^\| `)etcdkit_(?!backup_job_|drill_|defrag_)\w+/gm),
+    page.split('## `backup ls`')[0]!.match(/(?<=^\| `)etcdkit_\w+/gm),
     text.match(/(?<=^# TYPE )\w+/gm),
   );
 });
