@@ -10,7 +10,7 @@ const WEEK_START_MS = -3 * DAY_MS;
 
 /** The rules of retention. A backup stays if any rule keeps it. Without a rule, all stay. */
 export interface RetentionRules {
-  /** Number of newest backups to keep, including the new one. Of `follow`, all backups of this many periods stay. */
+  /** Number of newest backups to keep, including the new one. With `follow`, it counts periods, and all their backups stay. */
   keep?: number | undefined;
   /** Number of days of which the first backup stays. Only days with a backup count, in UTC. */
   keepDaily?: number | undefined;

@@ -170,12 +170,16 @@ for (const version of ['3.5', '3.6', '3.7'] as const)
         );
       }
       await start(...NAMES);
-      const truth = await write(servers.b, 200);
-      await until(() => job.read('backup_job_revision') === truth.revision);
-      const latest = await write(servers.b);
-      await job.catchUp();
-      // The other host has a backup of the abandoned history, and the revision may have fallen.
+      // The other host has a backup of the abandoned history.
       const exclude = ['*-c-r*'];
-      assert.deepEqual(await recoverTruth(t, folder, { exclude, until: latest.revision }), latest);
+      // The first backup can have too few writes in common with the WAL.
+      await until(async () => {
+        const truth = await write(servers.b);
+        await job.catchUp();
+        const options = { exclude, until: truth.revision };
+        if ((await recover(folder, options)).verdict === 'partial') return false;
+        assert.deepEqual(await recoverTruth(t, folder, options), truth);
+        return true;
+      });
     });
   });

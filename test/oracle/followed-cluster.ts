@@ -35,7 +35,9 @@ export class FollowJob {
     ];
     this.#child = spawn(process.execPath, args, { stdio: ['ignore', 'ignore', 'pipe'] });
     this.#child.stderr!.on('data', (chunk: Buffer) => (this.log += String(chunk)));
-    t.after(() => this.#child.kill('SIGKILL'));
+    const kill = (): boolean => this.#child.kill('SIGKILL');
+    process.once('exit', kill);
+    t.after(kill);
   }
 
   /** Returns a gauge, or NaN if there is none yet. Throws if the job has ended. */

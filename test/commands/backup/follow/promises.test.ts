@@ -1,4 +1,4 @@
-/** What `backup --follow` stores, and what it leaves out. */
+/** The entries that `backup --follow` stores, and those that it leaves out. */
 import assert from 'node:assert/strict';
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
