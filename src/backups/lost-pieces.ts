@@ -1,5 +1,6 @@
 /** Finds the pieces that are missing or altered, from a listing alone. A lost end of a stream looks like a stop of the job. */
 import { plural } from '../base/text/humanize.ts';
+import { timeText } from '../base/text/time.ts';
 import type { Series } from './catalog.ts';
 import { listRecent } from './retention.ts';
 import {
@@ -54,7 +55,8 @@ function findAlteration(piece: Piece): PieceLoss[] {
 function findHole(before: Piece, piece: Piece): PieceLoss[] {
   const count = piece.sequence - before.sequence - 1;
   if (count <= 0) return [];
-  const message = `${plural(count, 'piece')} ${count === 1 ? 'is' : 'are'} missing before ${piece.path}`;
+  const period = `between ${timeText(before.timeMs)} and ${timeText(piece.timeMs)}`;
+  const message = `${plural(count, 'piece')} ${count === 1 ? 'is' : 'are'} missing from source ${piece.source}, ${period}`;
   return [{ kind: 'missing', piece, firstIndex: before.lastIndex + 1, message }];
 }
 

@@ -2,6 +2,7 @@
  * Finds the periods in which any moment can be restored, from a listing alone. It asks `route.ts` for each moment at which
  * the answer can change.
  */
+import type { StoredBackup } from './catalog.ts';
 import { isIntactPiece, listLostPieces, type PieceLoss } from './lost-pieces.ts';
 import { findEndMs, findWay, planRoute, type Route } from './route.ts';
 import { type Destination, splitAtGaps, type Stream } from './streams.ts';
@@ -38,9 +39,10 @@ export function findReach(runs: readonly Stream[], index: number): number {
 export function listSpans(destination: Destination): TimeSpan[] {
   const { series, streams } = destination;
   const losses = listLostPieces(destination);
-  const backupTimes = series.flatMap(({ past }) => past).map(({ timeMs }) => timeMs);
+  const backups = series.flatMap(({ past }) => past);
+  const backupTimes = backups.map(({ timeMs }) => timeMs);
   const pieceTimes = streams.flat().map(({ timeMs }) => timeMs);
-  const turns = new Set([...backupTimes, ...streams.flatMap((stream) => listTurns(stream, backupTimes))]);
+  const turns = new Set([...backupTimes, ...streams.flatMap((stream) => listTurns(stream, backups))]);
   const lastMs = findEndMs(destination);
   const times = [...new Set([...backupTimes, ...pieceTimes])].filter((timeMs) => timeMs <= lastMs);
   times.sort((a, b) => a - b);
@@ -58,14 +60,18 @@ export function listSpans(destination: Destination): TimeSpan[] {
 }
 
 /** Returns the times at which a stream can end a window. An intact piece that follows another on time only extends it. */
-function listTurns(stream: Stream, backupTimes: readonly number[]): number[] {
+function listTurns(stream: Stream, backups: readonly StoredBackup[]): number[] {
   const turns: number[] = [];
   let reachedMs = -Infinity;
   for (const [at, piece] of stream.entries()) {
     const before = stream[at - 1];
     const isNext = before?.sequence === piece.sequence - 1 && isIntactPiece(before) && isIntactPiece(piece);
     const isOnTime = !piece.isLate && piece.timeMs > reachedMs;
-    const followsBackup = backupTimes.some((timeMs) => reachedMs <= timeMs && timeMs < piece.timeMs);
+    const followsBackup = backups.some(
+      ({ timeMs, index = -1 }) =>
+        (reachedMs <= timeMs && timeMs < piece.timeMs) ||
+        (piece.firstIndex <= index + 1 && index < piece.lastIndex),
+    );
     if (!isNext || !isOnTime || followsBackup) turns.push(reachedMs, piece.timeMs);
     reachedMs = Math.max(reachedMs, piece.timeMs);
   }

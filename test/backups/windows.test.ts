@@ -17,6 +17,7 @@ const SEAL = { sizeBytes: 600, digest: '00000000' };
 /**
  * The events of a history, one for each step. Small letters are those of host `a`, and capitals those of host `b`.
  * - `p`: writes, and a piece. `l`: a late piece. `m`: a missing one. `x`: an altered one. `c`: one from a clock that is behind.
+ * - `e`: a piece with only the earlier writes.
  * - `b`: a backup. `d`: a damaged one. `n`: one of a nightly job.
  * - `w`: writes alone. `k`: a new stream that begins early. `j`: one that skips entries. `r`: a new cluster id.
  */
@@ -30,6 +31,7 @@ function build(events: string, rules = 'n99p10'): Destination {
     const timeMs = (at - (event === 'c' ? 2.5 : 0)) * STEP_MS;
     const job = jobs[source];
     if ('plmxcwj'.includes(event)) index += WRITES;
+    if (event === 'e' && job.index === index) index++;
     if (event === 'r') clusterId++;
     for (const each of event === 'r' ? Object.values(jobs) : 'kj'.includes(event) ? [job] : []) {
       const start = event === 'j' ? index : Math.max(0, each.index - 3 * WRITES);
@@ -40,7 +42,7 @@ function build(events: string, rules = 'n99p10'): Destination {
       const mark = event === 'd' ? 'damaged' : 'good';
       files.push({ path: backupName({ timeMs, clusterId, revision: index, mark, ...own }) });
     }
-    if (!'plmxc'.includes(event)) continue;
+    if (!'plmxce'.includes(event)) continue;
     const path = formatPieceName({
       timeMs,
       clusterId,
@@ -84,6 +86,12 @@ for (const [title, events, spans, lossCount] of [
   ],
   ['shows a break, which is no loss', 'lbpjlbpp', 'restorable 1-2, break 2-5, restorable 5-7', 0],
   ['lets another host fill a hole, and still reports it', 'lLbpPmPpPp', 'restorable 2-9', 1],
+  [
+    'doubts a hole just before a backup that is ahead',
+    'lbpmwbepp',
+    'restorable 1-2, lost 2-6, restorable 6-7, lost 7-8',
+    1,
+  ],
   ['reports the lost start of a stream', 'mbmppppbpp', 'lost 6-7, restorable 7-9', 1],
 ] as const)
   test(title, () => {
@@ -112,15 +120,18 @@ function isRestorable(destination: Destination, timeMs: number): boolean {
 test('a moment is in a window exactly if its route is dated and whole', async () => {
   const counts = { true: 0, false: 0 };
   await fc.assert(
-    fc.property(fc.oneof(histories('ppppppbblmxcdnwkjr'), histories('ppppPPPPbBlLmMxXcwkJr')), (events) => {
-      const destination = build(`lb${events}`);
-      const windows = listSpans(destination).filter(({ state }) => state === 'restorable');
-      for (let timeMs = 0; timeMs <= (events.length + 2) * STEP_MS; timeMs += STEP_MS / 2) {
-        const isShown = windows.some(({ startMs, endMs }) => startMs <= timeMs && timeMs <= endMs);
-        assert.equal(isShown, isRestorable(destination, timeMs), `at step ${timeMs / STEP_MS}`);
-        counts[`${isShown}`]++;
-      }
-    }),
+    fc.property(
+      fc.oneof(histories('ppppppeebblmxcdnwwkjr'), histories('ppppPPPPeEbBlLmMxXcwkJr')),
+      (events) => {
+        const destination = build(`lb${events}`);
+        const windows = listSpans(destination).filter(({ state }) => state === 'restorable');
+        for (let timeMs = 0; timeMs <= (events.length + 2) * STEP_MS; timeMs += STEP_MS / 2) {
+          const isShown = windows.some(({ startMs, endMs }) => startMs <= timeMs && timeMs <= endMs);
+          assert.equal(isShown, isRestorable(destination, timeMs), `at step ${timeMs / STEP_MS}`);
+          counts[`${isShown}`]++;
+        }
+      },
+    ),
     { numRuns: 200 },
   );
   assert.ok(counts.true > 1000 && counts.false > 1000);
