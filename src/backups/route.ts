@@ -3,6 +3,7 @@
  * every earlier write, so only the streams that go on after it count. The audit then proves that all are of one history.
  */
 import { CLOCK_SKEW_MS, type StoredBackup } from './catalog.ts';
+import type { Fall } from './falls.ts';
 import { isUsable } from './name.ts';
 import {
   type Destination,
@@ -57,15 +58,84 @@ export const isContinued = ({ streams }: Destination, { clusterId, index }: Foll
 /** Returns undefined if the point is a matter of the backups alone. Without a point, the way leads to the newest state. */
 export function findWay(destination: Destination, point: Point | undefined): Way | undefined {
   if (point && 'timeMs' in point) return findWayToTime(destination, point.timeMs);
+  if (point && 'revision' in point)
+    return findWayToPosition(chooseHistory(destination, point.revision), point);
+  if (point && 'index' in point) return findWayToPosition(destination, point);
   const way = findWayToEnd(destination);
-  if (!point) return way && !isOneBackup(way) ? way : undefined;
-  if ('deletedKey' in point) return way && { ...way, isAtEnd: false };
+  if (point) return way && { ...way, isAtEnd: false };
+  return way && !isOneBackup(way) ? way : undefined;
+}
+
+function findWayToPosition(
+  destination: Destination,
+  point: { revision: number } | { index: number },
+): Way | undefined {
   const all = listBackups(destination).filter(isUsable).filter(isFollowed).toReversed();
   const at = all.findIndex((backup) =>
     'revision' in point ? backup.revision <= point.revision : backup.index <= point.index,
   );
   if (at < 0 || !isContinued(destination, all[at]!)) return undefined;
   return { destination, bases: all.slice(at), end: all[at - 1], isAtEnd: false, revisionMin: 0, losses: [] };
+}
+
+/**
+ * Returns the time of the first file of the history that a wipe or a restore has begun between two backups. Returns undefined
+ * if the names show neither.
+ */
+function findRestartMs({ streams }: Destination, { before, after }: Fall<StoredBackup>): number | undefined {
+  const isOther = (clusterId: bigint, revision = Infinity): boolean =>
+    clusterId !== before.clusterId || revision < before.revision;
+  if (!isOther(after.clusterId, after.revision) && (after.index ?? Infinity) >= (before.index ?? 0))
+    return undefined;
+  const firsts = streams
+    .map(([first]) => first!)
+    .filter(
+      ({ timeMs, clusterId, revisionMax }) => timeMs > before.timeMs && isOther(clusterId, revisionMax),
+    );
+  return Math.min(after.timeMs, ...firsts.map(({ timeMs }) => timeMs));
+}
+
+/** Returns the time of the last file before a wipe or a restore between two backups. */
+export function findLastMsBefore(destination: Destination, fall: Fall<StoredBackup>): number | undefined {
+  const restartMs = findRestartMs(destination, fall);
+  return restartMs && findEndMs(cutAt(destination, restartMs - 1));
+}
+
+/** Returns the times at which the histories begin, the newest first. The oldest has −Infinity. */
+function listStartsMs(destination: Destination): number[] {
+  const restarts = destination.series.flatMap(({ past }) => {
+    const usable = past.filter(isUsable);
+    return usable
+      .slice(1)
+      .flatMap((after, at) => findRestartMs(destination, { before: usable[at]!, after }) ?? []);
+  });
+  return [...restarts.sort((a, b) => b - a), -Infinity];
+}
+
+/** No later piece dates the end of a history, so the exact time of its last file stands for it. Returns undefined for other points. */
+export function findWayToLastFile(destination: Destination, point: Point | undefined): Way | undefined {
+  if (!point || !('timeMs' in point)) return undefined;
+  const isLast = (nextMs: number): boolean => findEndMs(cutAt(destination, nextMs - 1)) === point.timeMs;
+  return [Infinity, ...listStartsMs(destination)].some(isLast)
+    ? findWayToEnd(cutAt(destination, point.timeMs))
+    : undefined;
+}
+
+/** Returns the files up to the end of the newest history that has the revision, or else all. */
+function chooseHistory(destination: Destination, revision: number): Destination {
+  let files = destination;
+  for (const startMs of listStartsMs(destination)) {
+    const isWithin = ({ timeMs }: { timeMs: number }): boolean => timeMs >= startMs;
+    const backups = listBackups(files).filter(isWithin);
+    const isReached =
+      backups.some((backup) => backup.revision >= revision) ||
+      files.streams.some((stream) =>
+        stream.filter(isWithin).some(({ revisionMax = Infinity }) => revisionMax >= revision),
+      );
+    if (isReached && backups.some((backup) => backup.revision <= revision)) return files;
+    files = cutAt(files, startMs - 1);
+  }
+  return destination;
 }
 
 /** Returns undefined if a job without `--follow` has stored the last file. */
@@ -81,7 +151,8 @@ export function findWayToEnd(destination: Destination): Way | undefined {
 /** Returns whether the newest backup is the newest state, with nothing to join or to compare. */
 function isOneBackup(way: Way): boolean {
   const { streams, losses } = planRoute(way, way.bases[0]!);
-  return way.destination.series.length === 1 && streams.length + losses.length === 0;
+  const [series, ...others] = way.destination.series;
+  return !series!.openFall && others.length + streams.length + losses.length === 0;
 }
 
 function findWayToTime(destination: Destination, timeMs: number): Way | undefined {
@@ -124,14 +195,17 @@ function cutAt({ series, streams }: Destination, endMs: number): Destination {
 }
 
 export function planRoute({ destination, end, isAtEnd, ...way }: Way, base: FollowedBackup): Route {
+  const restartMs = end && findRestartMs(destination, { before: base, after: end });
+  const endMs = restartMs === undefined ? (end?.timeMs ?? Infinity) : restartMs - 1;
+  const endIndex = end && restartMs === undefined ? end.index : Infinity;
   const going = destination.streams.filter(
-    (stream) => goesOn(stream, base, destination) && stream[0]!.timeMs <= (end?.timeMs ?? Infinity),
+    (stream) => goesOn(stream, base, destination) && stream[0]!.timeMs <= endMs,
   );
   const isOfCluster = ({ clusterId }: { clusterId: bigint }): boolean => clusterId === base.clusterId;
   const streams = going
     .filter(([first]) => isOfCluster(first!))
     .map((stream) => listPiecesFrom(stream, base))
-    .map((pieces) => pieces.filter(({ firstIndex }) => !end || !isOfCluster(end) || firstIndex <= end.index))
+    .map((pieces) => pieces.filter(({ firstIndex }) => firstIndex <= endIndex))
     .filter(({ length }) => length > 0);
   const later = isAtEnd ? listBackups(destination).filter(({ timeMs }) => timeMs > base.timeMs) : [];
   const laterPieces = isAtEnd

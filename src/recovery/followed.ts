@@ -1,16 +1,19 @@
 /** Recovers a state from the destination of `backup --follow`. `backups/route.ts` chooses the files. */
 import { describeFall, isFall } from '../backups/falls.ts';
 import { chooseNewest, type Doubt } from '../backups/newest.ts';
+import { PIECES_FOLDER } from '../backups/piece-name.ts';
 import {
   findEndMs,
+  findLastMsBefore,
   findTimeOf,
   findWay,
+  findWayToLastFile,
   isContinued,
   planRoute,
   type Route,
   type Way,
 } from '../backups/route.ts';
-import type { Destination, FollowedBackup } from '../backups/streams.ts';
+import { type Destination, type FollowedBackup, isFollowed } from '../backups/streams.ts';
 import { describeShortfall } from '../backups/warnings.ts';
 import { plural } from '../base/text/humanize.ts';
 import { argument, sh } from '../base/text/shell.ts';
@@ -60,11 +63,12 @@ export async function openFollowed(
   context: Context,
 ): Promise<Followed | undefined> {
   const { folder, destination, until, use } = request;
-  let way = findWay(destination, until);
+  let way = findWayToLastFile(destination, until) ?? findWay(destination, until);
   if (!way) return undefined;
   if (until && 'timeMs' in until) assertReached(until.timeMs, request);
   const doubts = listDoubts(destination, way.bases[0]!).filter(({ kind }) => !until || kind === 'several');
-  assertChosen(folder, doubts, use, until ? '' : ', or a point with --until');
+  assertDecided(doubts, request);
+  assertChosen(folder, doubts, use, ', or a point with --until');
   for (const { text } of doubts) context.notice?.(`Warning: ${text}`);
   let failure: unknown;
   for (const backup of way.bases) {
@@ -114,6 +118,24 @@ function assertReached(timeMs: number, { folder, destination }: FollowedRequest)
     'mvcc.future',
     `cannot read ${formatTime(timeMs)}: the last file in ${folder} is of ${formatTime(endMs)}`,
     { hint: 'leave out --until to get the newest state' },
+  );
+}
+
+/** One backup lacks what the pieces after it have, so these hints lead to the pieces instead. Throws `backup.choice`. */
+function assertDecided([doubt]: readonly Doubt[], { folder, destination, use }: FollowedRequest): void {
+  if (!doubt || !isRefused(doubt.kind, use)) return;
+  const refusal = (hint: string): RefusedError =>
+    new RefusedError('backup.choice', `cannot choose a state in ${folder}: ${doubt.text}`, { hint });
+  if (doubt.kind === 'several')
+    throw refusal(
+      `move the files with the id of each other cluster to another folder, also those in ${PIECES_FOLDER}; one backup lacks the writes after it`,
+    );
+  const fall = destination.series.find(({ openFall }) => openFall)?.openFall;
+  if (!fall || !isFollowed(fall.before)) return;
+  const lastMs = findLastMsBefore(destination, fall);
+  const earlier = lastMs === undefined ? 'before-delete:KEY or a time' : formatTime(lastMs);
+  throw refusal(
+    `pass --until ${earlier} for the state before that, or --until ${formatTime(findEndMs(destination))} for the newest one`,
   );
 }
 

@@ -56,6 +56,50 @@ for (const version of ['3.5.0', '3.6.0'])
     );
   });
 
+/** The job goes on with an empty member, up to revision 3. */
+async function wipe(t: TestContext, folder: string, clusterId: bigint): Promise<void> {
+  const wiped = await FollowedMember.start(t, { folder, clusterId });
+  const round = await wiped.follow();
+  await round(put('new'));
+  await wiped.backUp();
+  await round(put('new'));
+}
+
+/** Returns the result of each time that the refusal of a folder offers. */
+async function followHint(folder: string): Promise<string[]> {
+  const { exitCode, stderr } = await runCommand(['restore', folder, '--dry-run']);
+  assert.equal(exitCode, 4);
+  const times = stderr.match(/(?<=--until\s+)\S+Z/g) ?? [];
+  return await Array.fromAsync(times, (until) => judge(folder, { until }));
+}
+
+for (const clusterId of [7n, 8n])
+  test(`offers the last piece before a wipe to the id ${clusterId}`, async (t) => {
+    const { folder } = await setUp(t);
+    await wipe(t, folder, clusterId);
+    assert.deepEqual(await followHint(folder), ['consistent 10', 'consistent 3']);
+  });
+
+test('offers a point for a fall that a backup has followed', async (t) => {
+  const { followed, folder, round } = await setUp(t);
+  await round(remove('k', 'l'));
+  await followed.backUp();
+  assert.deepEqual(await followHint(folder), ['consistent 11']);
+});
+
+test('offers a way to the pieces of one of two clusters', async (t) => {
+  const { folder, round } = await setUp(t);
+  const other = await FollowedMember.start(t, { folder, clusterId: 8n });
+  const otherRound = await other.follow({ source: 'other' });
+  await otherRound(put('other'));
+  const backup = await other.backUp('other');
+  await round(put('later'));
+  await otherRound(put('other'));
+  assert.match((await runCommand(['restore', folder, '--dry-run'])).stderr, /hint: move the files/);
+  for (const path of [backup, ...other.pieces.filter((piece) => piece.includes('-other-'))]) rmSync(path);
+  assert.equal(await judge(folder), 'consistent 11');
+});
+
 type Setting = Awaited<ReturnType<typeof setUp>>;
 type Row = [what: string, expected: RegExp, run: (setting: Setting, t: TestContext) => unknown];
 
@@ -159,6 +203,25 @@ const ROWS: readonly Row[] = [
     },
   ],
   ...[7n, 8n].flatMap((clusterId): Row[] => [
+    [
+      `a revision from before a wipe to the id ${clusterId}`,
+      /^consistent 9$/,
+      async ({ folder }, t) => (await wipe(t, folder, clusterId), { until: 9 }),
+    ],
+    [
+      `a revision from after a wipe to the id ${clusterId}`,
+      /^consistent 3$/,
+      async ({ folder }, t) => (await wipe(t, folder, clusterId), { until: 3 }),
+    ],
+    [
+      `a deletion before a wipe to the id ${clusterId}`,
+      /^consistent 10$/,
+      async ({ folder, round }, t) => {
+        await round(remove('key'));
+        await wipe(t, folder, clusterId);
+        return { until: 'before-delete:key' };
+      },
+    ],
     [
       `later pieces of another cluster with the id ${clusterId}`,
       /^(?:partial|agreement|recover\.)/,
