@@ -30,6 +30,7 @@ export class FollowedMember {
   /** Whether no member answers. */
   isCutOff = false;
   hasLogins = false;
+  listsAlarms = true;
 
   private constructor(t: TestContext, member: SimulatedMember, dataDir: string, folder: string, id: bigint) {
     this.t = t;
@@ -70,7 +71,10 @@ export class FollowedMember {
     const cluster = {
       readPosition: ask,
       askMember: ask,
-      recordCommit: async () => this.write(LIST_ALARMS),
+      recordCommit: async () => {
+        if (this.listsAlarms) this.write(LIST_ALARMS);
+        return this.listsAlarms;
+      },
       hasLogins: async () => this.hasLogins,
     };
     const destination = await openDestination(join(this.folder, 'pieces'), {}, context);

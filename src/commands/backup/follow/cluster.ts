@@ -88,9 +88,13 @@ export class FollowedCluster implements AsyncDisposable {
     return { clusterId: header?.clusterId ?? 0n, revision: header?.revision ?? 0, commit: Number(raftIndex) };
   }
 
-  /** Lists the alarms. That appends an entry without an effect, with which each member records the commit of the earlier ones. */
-  async recordCommit(): Promise<void> {
-    await this.#connect(this.#endpoint).call('Alarm', {}, ANSWER).catch(failureOfMember);
+  /**
+   * Lists the alarms. That appends an entry without an effect, with which each member records the commit of the earlier ones.
+   * Returns whether the member has answered.
+   */
+  async recordCommit(): Promise<boolean> {
+    const answer = await this.#connect(this.#endpoint).call('Alarm', {}, ANSWER).catch(failureOfMember);
+    return !(answer instanceof ToolError);
   }
 
   /** Throws `rpc.status`. */

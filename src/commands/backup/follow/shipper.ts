@@ -50,7 +50,7 @@ export class Shipper {
   /** The committed records that are in no piece yet. */
   #held: TailRecord[] = [];
   #unstored: PackedPiece | undefined;
-  /** The last entry for which the commit was asked to be recorded. */
+  /** The last entry for which the cluster was made to record the commit. */
   #recordedIndex = 0;
   /** The revision up to which the stream is known to have every write. */
   #revision: number | undefined;
@@ -79,10 +79,8 @@ export class Shipper {
     const { metadata } = await this.#readAll();
     const { uncommitted, commit = 0 } = this.#tail;
     const lastIndex = uncommitted.at(-1)?.index ?? commit;
-    if (position && lastIndex > this.#recordedIndex && countWrites(uncommitted, 1) > 0) {
-      this.#recordedIndex = lastIndex;
-      await cluster.recordCommit();
-    }
+    const isUnrecorded = lastIndex > this.#recordedIndex && countWrites(uncommitted, 1) > 0;
+    if (position && isUnrecorded && (await cluster.recordCommit())) this.#recordedIndex = lastIndex;
     const part = await this.#readAll();
     if (await this.#hasChanges()) await this.#pack(part);
     await this.#store();

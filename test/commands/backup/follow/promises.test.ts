@@ -38,6 +38,15 @@ test('stores the last write of an idle cluster, and changes no file of the membe
   assert.equal(shipper.completeMs, Date.now() - 1);
 });
 
+test('stores that write after a request for the alarms has failed', async (t) => {
+  const { followed, round } = await setUp(t);
+  followed.listsAlarms = false;
+  await round(put('last'));
+  followed.listsAlarms = true;
+  await round();
+  assert.equal(await readRevision(followed), 'consistent 5');
+});
+
 test('makes no piece of entries that change nothing, and stores them with the next change', async (t) => {
   const { followed, round } = await setUp(t);
   await round(LIST_ALARMS, swap('k0', 'other', 99), remove('absent'));
