@@ -121,6 +121,17 @@ export function findWayToLastFile(destination: Destination, point: Point | undef
     : undefined;
 }
 
+/** Returns the way from a backup to the end of its history. By default that is the oldest continued one of the newest history. */
+export function findWayOnward(destination: Destination, base: FollowedBackup | undefined): Way | undefined {
+  const startsMs = listStartsMs(destination);
+  const nextMs = startsMs.findLast((startMs) => startMs > (base?.timeMs ?? Infinity)) ?? Infinity;
+  const way = findWayToEnd(cutAt(destination, nextMs - 1));
+  const first =
+    base ??
+    way?.bases.findLast((backup) => backup.timeMs >= startsMs[0]! && isContinued(destination, backup));
+  return way && first && { ...way, bases: [first] };
+}
+
 /** Returns the files up to the end of the newest history that has the revision, or else all. */
 function chooseHistory(destination: Destination, revision: number): Destination {
   let files = destination;

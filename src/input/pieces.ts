@@ -6,7 +6,7 @@ import { Readable } from 'node:stream';
 import { catalog } from '../backups/catalog.ts';
 import { shortenDigest } from '../backups/name.ts';
 import { PIECES_FOLDER } from '../backups/piece-name.ts';
-import { findWay, findWayToEnd, isContinued, planRoute, type Point } from '../backups/route.ts';
+import { findWay, findWayOnward, findWayToEnd, planRoute, type Point } from '../backups/route.ts';
 import { type Destination, groupStreams, type Piece, splitAtGaps, type Stream } from '../backups/streams.ts';
 import { ioError } from '../base/fs/io-error.ts';
 import { Pacer } from '../base/work/pacer.ts';
@@ -94,7 +94,7 @@ export async function joinPieces(streams: readonly Stream[], context: Context): 
 }
 
 /**
- * Joins the pieces from the backup before a point up to the present. Before the first such backup, they begin at the oldest
+ * Joins the pieces from the backup before a point up to the end of its history. Before the first such backup, they begin at the oldest
  * that they continue. The result has the point as an entry, if the pieces date its time.
  */
 export async function joinPiecesSince(
@@ -105,11 +105,17 @@ export async function joinPiecesSince(
   const newest = destination && findWayToEnd(destination);
   if (!newest) return undefined;
   const way = until && 'deletedKey' in until ? undefined : until ? findWay(destination, until) : newest;
-  const base = way?.bases[0] ?? newest.bases.findLast((backup) => isContinued(destination, backup));
-  if (!base) return undefined;
+  const onward = findWayOnward(destination, way?.bases[0]);
+  if (!onward) return undefined;
+  const base = onward.bases[0]!;
+  const { streams } = planRoute(onward, base);
   const route = until && way?.isAtEnd ? planRoute(way, base) : undefined;
-  const isDated = route?.losses.length === 0 && route.revisionMin <= base.revision;
-  const joined = await joinPieces(planRoute(newest, base).streams, context);
+  // Without a piece to compare it with, the entry could be that of a member of another history.
+  const holdsEnd = ({ firstIndex, lastIndex }: Piece): boolean =>
+    firstIndex <= route!.lastIndex && route!.lastIndex <= lastIndex;
+  const isDated =
+    route?.losses.length === 0 && route.revisionMin <= base.revision && streams.flat().some(holdsEnd);
+  const joined = await joinPieces(streams, context);
   return { ...joined, until: isDated ? { index: route.lastIndex } : until };
 }
 

@@ -298,3 +298,35 @@ test('takes no pieces of another history for a member', async (t) => {
   ]);
   assert.notEqual(exitCode, 0);
 });
+
+test('takes the pieces of a member from before a wipe', async (t) => {
+  const { followed, folder, times } = await setUp(t);
+  const { member } = followed;
+  const purged = await member.directory({ clusterId: 7n, firstIndex: member.lastIndex - 4 });
+  await wipe(t, folder, 7n);
+  const point = ['--backups', folder, '--until', times[6]!.toISOString()];
+  const { exitCode, stdout } = await runCommand(['kv', 'get', purged, 'key', ...point]);
+  assert.deepEqual([exitCode, stdout], [0, 'key\nat 6\n']);
+});
+
+test('takes no entry of another history for a time at which the cluster was idle', async (t) => {
+  const { followed, folder } = await setUp(t);
+  await followed.backUp();
+  const time = new Date().toISOString();
+  t.mock.timers.tick(600_000);
+  await followed.backUp();
+  const other = await FollowedMember.start(t);
+  other.write(...puts(30).map((_, i) => put('key', `other ${i}`)));
+  const member = await other.member.directory({ clusterId: 7n });
+  const { exitCode, stdout } = await runCommand([
+    'kv',
+    'get',
+    member,
+    'key',
+    '--backups',
+    folder,
+    '--until',
+    time,
+  ]);
+  assert.notEqual(exitCode, 0, stdout);
+});

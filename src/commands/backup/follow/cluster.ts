@@ -85,7 +85,7 @@ export class FollowedCluster implements AsyncDisposable {
     // A linearizable read needs a quorum, and waits until the member has caught up with it.
     const { header } = await client.call('Range', { key: Uint8Array.of(0), countOnly: true }, ANSWER);
     const { raftIndex } = await client.call('Status', {}, ANSWER);
-    return { clusterId: header?.clusterId ?? 0n, revision: header?.revision ?? 0, commit: Number(raftIndex) };
+    return { clusterId: header?.clusterId ?? 0n, revision: header?.revision ?? 0, commit: raftIndex };
   }
 
   /**
