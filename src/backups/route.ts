@@ -97,8 +97,10 @@ function findRestartMs({ streams }: Destination, { before, after }: Fall<StoredB
 
 /** Returns the time of the last file before a wipe or a restore between two backups. */
 export function findLastMsBefore(destination: Destination, fall: Fall<StoredBackup>): number | undefined {
-  const restartMs = findRestartMs(destination, fall);
-  return restartMs && findEndMs(cutAt(destination, restartMs - 1));
+  if (findRestartMs(destination, fall) === undefined) return undefined;
+  // The job of another host can have stored the new history first.
+  const restartMs = listStartsMs(destination).findLast((startMs) => startMs > fall.before.timeMs)!;
+  return findEndMs(cutAt(destination, restartMs - 1));
 }
 
 /** Returns the times at which the histories begin, the newest first. The oldest has −Infinity. */

@@ -80,6 +80,16 @@ for (const clusterId of [7n, 8n])
     assert.deepEqual(await followHint(folder), ['consistent 10', 'consistent 3']);
   });
 
+test('offers the last piece before a wipe that a second host has stored first', async (t) => {
+  const { followed, folder, round } = await setUp(t);
+  await followed.backUp('other');
+  await round(put('later'));
+  const wiped = await FollowedMember.start(t, { folder });
+  await wiped.backUp('other');
+  await wiped.backUp();
+  assert.equal((await followHint(folder))[0], 'consistent 11');
+});
+
 test('offers a point for a fall that a backup has followed', async (t) => {
   const { followed, folder, round } = await setUp(t);
   await round(remove('k', 'l'));
