@@ -211,9 +211,10 @@ export function planRoute({ destination, end, isAtEnd, ...way }: Way, base: Foll
   const restartMs = end && findRestartMs(destination, { before: base, after: end });
   const endMs = restartMs === undefined ? (end?.timeMs ?? Infinity) : restartMs - 1;
   const endIndex = end && restartMs === undefined ? end.index : Infinity;
-  const going = destination.streams.filter(
-    (stream) => goesOn(stream, base, destination) && stream[0]!.timeMs <= endMs,
-  );
+  const startMs = listStartsMs(destination).find((timeMs) => timeMs <= base.timeMs)!;
+  const going = destination.streams
+    .filter((stream) => stream.at(-1)!.timeMs >= startMs && stream[0]!.timeMs <= endMs)
+    .filter((stream) => goesOn(stream, base, destination));
   const isOfCluster = ({ clusterId }: { clusterId: bigint }): boolean => clusterId === base.clusterId;
   const streams = going
     .filter(([first]) => isOfCluster(first!))

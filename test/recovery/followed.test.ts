@@ -205,6 +205,16 @@ const ROWS: readonly Row[] = [
     },
   ],
   [
+    'the stream of a second host that has ended before a wipe',
+    /^consistent 3$/,
+    async ({ followed, folder }, t) => {
+      const round = await followed.follow({ source: 'other' });
+      await round();
+      await wipe(t, folder, 7n);
+      return { until: 3 };
+    },
+  ],
+  [
     'a second host whose member is down',
     /^consistent 11$/,
     async ({ followed, round }) => {
