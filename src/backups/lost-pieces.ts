@@ -4,12 +4,12 @@ import { timeText } from '../base/text/time.ts';
 import type { Series } from './catalog.ts';
 import { listRecent } from './retention.ts';
 import {
-  type Destination,
+  type FollowedFiles,
   isFollowed,
   listExpiredPieces,
   listPiecesFrom,
   type Piece,
-  type Stream,
+  type PieceStream,
 } from './streams.ts';
 
 export interface PieceLoss {
@@ -27,7 +27,7 @@ export function isIntactPiece({ seal, sizeBytes = seal.sizeBytes, digest = seal.
 }
 
 /** Returns the streams without the pieces that their job has yet to prune. */
-export function listKeptStreams({ series: all, streams }: Destination): Stream[] {
+export function listKeptStreams({ series: all, streams }: FollowedFiles): PieceStream[] {
   const expired = new Set(
     all.flatMap((series) => listExpiredPieces({ series, kept: series.backups }, streams, { scope: 'own' })),
   );
@@ -37,7 +37,7 @@ export function listKeptStreams({ series: all, streams }: Destination): Stream[]
 }
 
 /** Returns the losses within the kept periods. */
-export function listLostPieces(destination: Destination): PieceLoss[] {
+export function listLostPieces(destination: FollowedFiles): PieceLoss[] {
   return listKeptStreams(destination).flatMap((stream) =>
     stream.flatMap((piece, at) => [
       ...(at === 0 ? findLostStart(stream, destination.series) : findHole(stream[at - 1]!, piece)),
@@ -61,7 +61,7 @@ function findHole(before: Piece, piece: Piece): PieceLoss[] {
 }
 
 /** A stream that begins after a recent backup has lost its start, unless a run of `backup prune` would leave just these pieces. */
-function findLostStart(stream: Stream, all: readonly Series[]): PieceLoss[] {
+function findLostStart(stream: PieceStream, all: readonly Series[]): PieceLoss[] {
   const piece = stream[0]!;
   if (piece.sequence === 0) return [];
   const recent = all

@@ -6,12 +6,12 @@ import { CLOCK_SKEW_MS, type StoredBackup } from './catalog.ts';
 import type { Fall } from './falls.ts';
 import { isUsable } from './name.ts';
 import {
-  type Destination,
+  type FollowedFiles,
   type FollowedBackup,
   isFollowed,
   listPiecesFrom,
   type Piece,
-  type Stream,
+  type PieceStream,
 } from './streams.ts';
 
 /** A point as `--until` names it. */
@@ -19,7 +19,7 @@ export type Point = { timeMs: number } | { revision: number } | { index: number 
 
 /** The files among which a point lies. */
 export interface Way {
-  destination: Destination;
+  destination: FollowedFiles;
   /** The backups from before the point, the newest first. */
   bases: FollowedBackup[];
   /** The first backup after the point, if the point has to be searched before it. */
@@ -33,9 +33,9 @@ export interface Way {
 }
 
 /** The files that a recovery reads, and what their names require of its result. */
-export interface Route extends Pick<Way, 'revisionMin' | 'losses'> {
+export interface PieceRoute extends Pick<Way, 'revisionMin' | 'losses'> {
   base: FollowedBackup;
-  streams: Stream[];
+  streams: PieceStream[];
   /** The backups of other sources that no stream links to the base. They show whether those have its history. */
   witnesses: StoredBackup[];
   /** The last entry that the files hold. */
@@ -44,19 +44,19 @@ export interface Route extends Pick<Way, 'revisionMin' | 'losses'> {
 
 const byTime = (a: { timeMs: number }, b: { timeMs: number }): number => a.timeMs - b.timeMs;
 
-const listBackups = ({ series }: Destination): StoredBackup[] =>
+const listBackups = ({ series }: FollowedFiles): StoredBackup[] =>
   series.flatMap(({ past }) => past).sort(byTime);
 
 /** Returns the time of the newest file. */
-export const findEndMs = (destination: Destination): number =>
+export const findEndMs = (destination: FollowedFiles): number =>
   Math.max(...[listBackups(destination), ...destination.streams].map((files) => files.at(-1)?.timeMs ?? 0));
 
 /** Returns whether a stream begins early enough to continue the backup. */
-export const isContinued = ({ streams }: Destination, { clusterId, index }: FollowedBackup): boolean =>
+export const isContinued = ({ streams }: FollowedFiles, { clusterId, index }: FollowedBackup): boolean =>
   streams.some(([first]) => first!.clusterId === clusterId && first!.firstIndex <= index + 1);
 
 /** Returns undefined if the point is a matter of the backups alone. Without a point, the way leads to the newest state. */
-export function findWay(destination: Destination, point: Point | undefined): Way | undefined {
+export function findWay(destination: FollowedFiles, point: Point | undefined): Way | undefined {
   if (point && 'timeMs' in point) return findWayToTime(destination, point.timeMs);
   if (point && 'revision' in point)
     return findWayToPosition(chooseHistory(destination, point.revision), point);
@@ -67,7 +67,7 @@ export function findWay(destination: Destination, point: Point | undefined): Way
 }
 
 function findWayToPosition(
-  destination: Destination,
+  destination: FollowedFiles,
   point: { revision: number } | { index: number },
 ): Way | undefined {
   const all = listBackups(destination).filter(isUsable).filter(isFollowed).toReversed();
@@ -82,7 +82,10 @@ function findWayToPosition(
  * Returns the time of the first file of the history that a wipe or a restore has begun between two backups. Returns undefined
  * if the names show neither.
  */
-function findRestartMs({ streams }: Destination, { before, after }: Fall<StoredBackup>): number | undefined {
+function findRestartMs(
+  { streams }: FollowedFiles,
+  { before, after }: Fall<StoredBackup>,
+): number | undefined {
   const isOther = (clusterId: bigint, revision = Infinity): boolean =>
     clusterId !== before.clusterId || revision < before.revision;
   if (!isOther(after.clusterId, after.revision) && (after.index ?? Infinity) >= (before.index ?? 0))
@@ -96,7 +99,7 @@ function findRestartMs({ streams }: Destination, { before, after }: Fall<StoredB
 }
 
 /** Returns the time of the last file before a wipe or a restore between two backups. */
-export function findLastMsBefore(destination: Destination, fall: Fall<StoredBackup>): number | undefined {
+export function findLastMsBefore(destination: FollowedFiles, fall: Fall<StoredBackup>): number | undefined {
   if (findRestartMs(destination, fall) === undefined) return undefined;
   // The job of another host can have stored the new history first.
   const restartMs = listStartsMs(destination).findLast((startMs) => startMs > fall.before.timeMs)!;
@@ -104,7 +107,7 @@ export function findLastMsBefore(destination: Destination, fall: Fall<StoredBack
 }
 
 /** Returns the times at which the histories begin, the newest first. The oldest has −Infinity. */
-function listStartsMs(destination: Destination): number[] {
+function listStartsMs(destination: FollowedFiles): number[] {
   const restarts = destination.series.flatMap(({ past }) => {
     const usable = past.filter(isUsable);
     return usable
@@ -115,7 +118,7 @@ function listStartsMs(destination: Destination): number[] {
 }
 
 /** No later piece dates the end of a history, so the exact time of its last file stands for it. Returns undefined for other points. */
-export function findWayToLastFile(destination: Destination, point: Point | undefined): Way | undefined {
+export function findWayToLastFile(destination: FollowedFiles, point: Point | undefined): Way | undefined {
   if (!point || !('timeMs' in point)) return undefined;
   const isLast = (nextMs: number): boolean => findEndMs(cutAt(destination, nextMs - 1)) === point.timeMs;
   return [Infinity, ...listStartsMs(destination)].some(isLast)
@@ -124,7 +127,7 @@ export function findWayToLastFile(destination: Destination, point: Point | undef
 }
 
 /** Returns the way from a backup to the end of its history. By default that is the oldest continued one of the newest history. */
-export function findWayOnward(destination: Destination, base: FollowedBackup | undefined): Way | undefined {
+export function findWayOnward(destination: FollowedFiles, base: FollowedBackup | undefined): Way | undefined {
   const startsMs = listStartsMs(destination);
   const nextMs = startsMs.findLast((startMs) => startMs > (base?.timeMs ?? Infinity)) ?? Infinity;
   const way = findWayToEnd(cutAt(destination, nextMs - 1));
@@ -135,7 +138,7 @@ export function findWayOnward(destination: Destination, base: FollowedBackup | u
 }
 
 /** Returns the files up to the end of the newest history that has the revision, or else all. */
-function chooseHistory(destination: Destination, revision: number): Destination {
+function chooseHistory(destination: FollowedFiles, revision: number): FollowedFiles {
   let files = destination;
   for (const startMs of listStartsMs(destination)) {
     const isWithin = ({ timeMs }: { timeMs: number }): boolean => timeMs >= startMs;
@@ -152,7 +155,7 @@ function chooseHistory(destination: Destination, revision: number): Destination 
 }
 
 /** Returns undefined if a job without `--follow` has stored the last file. */
-export function findWayToEnd(destination: Destination): Way | undefined {
+export function findWayToEnd(destination: FollowedFiles): Way | undefined {
   const backups = listBackups(destination).filter(isUsable);
   const bases = backups.filter(isFollowed).toReversed();
   const streamEndMs = findEndMs({ series: [], streams: destination.streams });
@@ -168,7 +171,7 @@ function isOneBackup(way: Way): boolean {
   return !series!.openFall && others.length + streams.length + losses.length === 0;
 }
 
-function findWayToTime(destination: Destination, timeMs: number): Way | undefined {
+function findWayToTime(destination: FollowedFiles, timeMs: number): Way | undefined {
   const earlier = cutAt(destination, timeMs);
   const way = findWayToEnd(earlier);
   const base = way?.bases[0];
@@ -196,7 +199,7 @@ function findWayToTime(destination: Destination, timeMs: number): Way | undefine
   return { ...way, destination, end, isAtEnd: false };
 }
 
-function cutAt({ series, streams }: Destination, endMs: number): Destination {
+function cutAt({ series, streams }: FollowedFiles, endMs: number): FollowedFiles {
   const isEarlier = ({ timeMs }: { timeMs: number }): boolean => timeMs <= endMs;
   return {
     series: series.map((each) => ({ ...each, past: each.past.filter(isEarlier) })),
@@ -207,7 +210,7 @@ function cutAt({ series, streams }: Destination, endMs: number): Destination {
   };
 }
 
-export function planRoute({ destination, end, isAtEnd, ...way }: Way, base: FollowedBackup): Route {
+export function planRoute({ destination, end, isAtEnd, ...way }: Way, base: FollowedBackup): PieceRoute {
   const restartMs = end && findRestartMs(destination, { before: base, after: end });
   const endMs = restartMs === undefined ? (end?.timeMs ?? Infinity) : restartMs - 1;
   const endIndex = end && restartMs === undefined ? end.index : Infinity;
@@ -242,7 +245,7 @@ export function planRoute({ destination, end, isAtEnd, ...way }: Way, base: Foll
 }
 
 /** Returns whether a stream can have writes that the backup lacks. */
-function goesOn(stream: Stream, base: FollowedBackup, { streams }: Destination): boolean {
+function goesOn(stream: PieceStream, base: FollowedBackup, { streams }: FollowedFiles): boolean {
   const [first, last] = [stream[0]!, stream.at(-1)!];
   if (first.timeMs > base.timeMs) return true;
   if (first.clusterId === base.clusterId && last.lastIndex <= base.index) return false;
@@ -254,7 +257,7 @@ function goesOn(stream: Stream, base: FollowedBackup, { streams }: Destination):
 }
 
 /** Returns the time of the file that has first stored an entry. */
-export function findTimeOf(index: number, { base, streams }: Route): number {
+export function findTimeOf(index: number, { base, streams }: PieceRoute): number {
   const holds = (piece: Piece): boolean => piece.firstIndex <= index && index <= piece.lastIndex;
   const times = streams.flatMap((stream) => stream.find(holds)?.timeMs ?? []);
   return index <= base.index || times.length === 0 ? base.timeMs : Math.min(...times);

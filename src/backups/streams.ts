@@ -11,21 +11,21 @@ const COMMON_REVISIONS = 100;
 export type Piece = PieceName & ListedFile;
 
 /** The stored pieces of one stream, in order. There is at least one. */
-export type Stream = readonly Piece[];
+export type PieceStream = readonly Piece[];
 
 /** A backup of `backup --follow`. */
 export type FollowedBackup = StoredBackup & { index: number };
 
 /** The files of `backup --follow` in one folder, with the other backups there. */
-export interface Destination {
+export interface FollowedFiles {
   series: readonly Series[];
-  streams: readonly Stream[];
+  streams: readonly PieceStream[];
 }
 
 export const isFollowed = (backup: StoredBackup): backup is FollowedBackup => backup.index !== undefined;
 
 /** Returns the streams in the order of their first pieces. Files with other names are ignored. */
-export function groupStreams(files: readonly ListedFile[]): Stream[] {
+export function groupStreams(files: readonly ListedFile[]): PieceStream[] {
   const pieces = files.flatMap((file) => {
     const name = parsePieceName(basename(file.path));
     return name ? { ...file, ...name } : [];
@@ -46,7 +46,7 @@ export function splitAtGaps<T extends PieceName>(pieces: readonly T[]): T[][] {
 }
 
 /** Returns the pieces that continue a backup, with those that link them to it. */
-export function listPiecesFrom(stream: Stream, { index, revision }: FollowedBackup): Piece[] {
+export function listPiecesFrom(stream: PieceStream, { index, revision }: FollowedBackup): Piece[] {
   const isEarlier = ({ lastIndex, revisionMax = Infinity }: Piece): boolean =>
     lastIndex < index && revisionMax <= revision - COMMON_REVISIONS;
   return stream.slice(stream.findLastIndex(isEarlier) + 1);
@@ -58,7 +58,7 @@ export function listPiecesFrom(stream: Stream, { index, revision }: FollowedBack
  */
 export function listExpiredPieces(
   { series, kept }: { series: Series; kept: readonly StoredBackup[] },
-  streams: readonly Stream[],
+  streams: readonly PieceStream[],
   rules: RetentionRules & { scope: RetentionScope },
 ): Piece[] {
   const followed = kept.filter(isFollowed).filter((backup) => series.past.includes(backup));

@@ -4,8 +4,8 @@
  */
 import type { StoredBackup } from './catalog.ts';
 import { isIntactPiece, listLostPieces, type PieceLoss } from './lost-pieces.ts';
-import { findEndMs, findWay, planRoute, type Route } from './route.ts';
-import { type Destination, splitAtGaps, type Stream } from './streams.ts';
+import { findEndMs, findWay, planRoute, type PieceRoute } from './route.ts';
+import { type FollowedFiles, splitAtGaps, type PieceStream } from './streams.ts';
 
 /**
  * - `lost`: a piece is missing or altered.
@@ -22,13 +22,13 @@ export interface TimeSpan {
 }
 
 /** Returns the runs of intact pieces without a gap, in the order of their first entries. */
-export function listIntactRuns({ streams }: Route): Stream[] {
+export function listIntactRuns({ streams }: PieceRoute): PieceStream[] {
   const runs = streams.flatMap((stream) => splitAtGaps(stream.filter(isIntactPiece)));
   return runs.sort((a, b) => a[0]!.firstIndex - b[0]!.firstIndex);
 }
 
 /** Returns the last entry that those runs lead to from `index`. The audit links two files only by an entry that both have. */
-export function findReach(runs: readonly Stream[], index: number): number {
+export function findReach(runs: readonly PieceStream[], index: number): number {
   return runs.reduce(
     (reach, run) => (run[0]!.firstIndex <= reach ? Math.max(reach, run.at(-1)!.lastIndex) : reach),
     index,
@@ -36,7 +36,7 @@ export function findReach(runs: readonly Stream[], index: number): number {
 }
 
 /** Returns the windows and the gaps between them, in order. A loss is also listed outside of those. */
-export function listSpans(destination: Destination): TimeSpan[] {
+export function listSpans(destination: FollowedFiles): TimeSpan[] {
   const { series, streams } = destination;
   const losses = listLostPieces(destination);
   const backups = series.flatMap(({ past }) => past);
@@ -60,7 +60,7 @@ export function listSpans(destination: Destination): TimeSpan[] {
 }
 
 /** Returns the times at which a stream can end a window. An intact piece that follows another on time only extends it. */
-function listTurns(stream: Stream, backups: readonly StoredBackup[]): number[] {
+function listTurns(stream: PieceStream, backups: readonly StoredBackup[]): number[] {
   const turns: number[] = [];
   let reachedMs = -Infinity;
   for (const [at, piece] of stream.entries()) {
@@ -80,7 +80,7 @@ function listTurns(stream: Stream, backups: readonly StoredBackup[]): number[] {
 
 function judgeMoment(
   timeMs: number,
-  destination: Destination,
+  destination: FollowedFiles,
   losses: readonly PieceLoss[],
 ): TimeSpan['state'] {
   const way = findWay(destination, { timeMs });

@@ -7,7 +7,13 @@ import { catalog } from '../backups/catalog.ts';
 import { shortenDigest } from '../backups/name.ts';
 import { PIECES_FOLDER } from '../backups/piece-name.ts';
 import { findWay, findWayOnward, findWayToEnd, planRoute, type Point } from '../backups/route.ts';
-import { type Destination, groupStreams, type Piece, splitAtGaps, type Stream } from '../backups/streams.ts';
+import {
+  type FollowedFiles,
+  groupStreams,
+  type Piece,
+  splitAtGaps,
+  type PieceStream,
+} from '../backups/streams.ts';
 import { ioError } from '../base/fs/io-error.ts';
 import { Pacer } from '../base/work/pacer.ts';
 import type { Context } from '../context.ts';
@@ -26,21 +32,24 @@ const PREALLOCATED_BYTES = 8192;
 const [FILE_MODE, DIRECTORY_MODE] = [0o600, 0o700];
 
 /** Lists the pieces in a folder of backups. Throws `io.` and `s3.` errors. */
-export async function listStreams(folder: string, context: Context): Promise<Stream[]> {
+export async function listStreams(folder: string, context: Context): Promise<PieceStream[]> {
   const path = childPath(folder, PIECES_FOLDER);
   const entries = await listFolder(path, context);
   return groupStreams(entries.map(({ name, sizeBytes }) => ({ path: childPath(path, name), sizeBytes })));
 }
 
 /** Returns undefined unless the folder has pieces. Throws like {@link listStreams}. */
-export async function readDestination(list: BackupList, context: Context): Promise<Destination | undefined> {
+export async function readDestination(
+  list: BackupList,
+  context: Context,
+): Promise<FollowedFiles | undefined> {
   if (!list.hasPieces) return undefined;
   const backups = [...(list.older ?? []), ...list.backups];
   return { series: catalog(backups), streams: await listStreams(list.path, context) };
 }
 
 /** Like {@link readDestination}, for an operand. An operand that cannot be listed is left to its reader. */
-export async function findDestination(path: string, context: Context): Promise<Destination | undefined> {
+export async function findDestination(path: string, context: Context): Promise<FollowedFiles | undefined> {
   if (!mayHavePieces(path)) return undefined;
   return await readDestination(await listBackups(path, {}, context), context);
 }
@@ -53,7 +62,7 @@ export interface JoinedPieces extends Disposable {
 }
 
 /** Unpacks the pieces; the caller disposes of the result. Throws `bundle.identity`, and `io.` and `s3.` errors. */
-export async function joinPieces(streams: readonly Stream[], context: Context): Promise<JoinedPieces> {
+export async function joinPieces(streams: readonly PieceStream[], context: Context): Promise<JoinedPieces> {
   const pieces = streams.flat();
   const { disk, signal, progress, names } = context;
   const pacer = new Pacer({ signal, progress: progress?.('reading the pieces', { isPreparation: true }) });
@@ -98,7 +107,7 @@ export async function joinPieces(streams: readonly Stream[], context: Context): 
  * that they continue. The result has the point as an entry, if the pieces date its time.
  */
 export async function joinPiecesSince(
-  destination: Destination | undefined,
+  destination: FollowedFiles | undefined,
   until: Point | undefined,
   context: Context,
 ): Promise<(JoinedPieces & { until: Point | undefined }) | undefined> {

@@ -10,10 +10,10 @@ import {
   findWayToLastFile,
   isContinued,
   planRoute,
-  type Route,
+  type PieceRoute,
   type Way,
 } from '../backups/route.ts';
-import { type Destination, type FollowedBackup, isFollowed } from '../backups/streams.ts';
+import { type FollowedFiles, type FollowedBackup, isFollowed } from '../backups/streams.ts';
 import { describeShortfall } from '../backups/warnings.ts';
 import { plural } from '../base/text/humanize.ts';
 import { argument, sh } from '../base/text/shell.ts';
@@ -42,7 +42,7 @@ import {
 
 export interface FollowedRequest extends OpenedOptions {
   folder: string;
-  destination: Destination;
+  destination: FollowedFiles;
   use: FolderUse;
 }
 
@@ -151,7 +151,7 @@ function undated({ folder }: FollowedRequest, cause: ToolError): ToolError {
 }
 
 /** The series of one cluster are one input. A backup that has failed is no doubt, because the pieces lead past it. */
-function listDoubts({ series }: Destination, newest: FollowedBackup): Doubt[] {
+function listDoubts({ series }: FollowedFiles, newest: FollowedBackup): Doubt[] {
   const own = series.find(({ backups }) => backups.some(({ path }) => path === newest.path))!;
   const ownIds = new Set(own.backups.map(({ clusterId }) => clusterId));
   const isOneCluster = series.every((other) => other.rivals.length === 0 && ownIds.has(other.clusterId));
@@ -182,7 +182,7 @@ async function openSound(
 }
 
 async function openRoute(
-  { route, base, held }: { route: Route; base: OpenedInput; held: DisposableStack },
+  { route, base, held }: { route: PieceRoute; base: OpenedInput; held: DisposableStack },
   { way, ...request }: FollowedRequest & { way: Way },
   context: Context,
 ): Promise<Followed> {
@@ -238,7 +238,7 @@ type Position = Parameters<NonNullable<OpenedOptions['findLosses']>>[0];
 /** Returns a sentence for each later write that the names show. Behind a point that was searched, only an unread piece counts. */
 function listShortfalls(
   { index, revision }: Position,
-  { lastIndex, revisionMin, base }: Route,
+  { lastIndex, revisionMin, base }: PieceRoute,
   { unread }: JoinedPieces,
   searched: OpenedOptions['until'],
 ): string[] {
@@ -263,7 +263,7 @@ function listShortfalls(
 /** Throws `backup.choice` if more than half of the keys have vanished since the backup, unless that is only a warning. */
 async function assertNoFall(
   { rows, report }: Recovery,
-  { base }: Route,
+  { base }: PieceRoute,
   { folder, use }: FollowedRequest,
   { signal, notice }: Context,
 ): Promise<void> {

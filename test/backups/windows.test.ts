@@ -5,7 +5,7 @@ import { listLostPieces } from '../../src/backups/lost-pieces.ts';
 import { formatPieceName } from '../../src/backups/piece-name.ts';
 import { listExpired, planRetention } from '../../src/backups/retention.ts';
 import { findEndMs, findWay, planRoute } from '../../src/backups/route.ts';
-import { type Destination, groupStreams, listExpiredPieces } from '../../src/backups/streams.ts';
+import { type FollowedFiles, groupStreams, listExpiredPieces } from '../../src/backups/streams.ts';
 import { listSpans } from '../../src/backups/windows.ts';
 import { backupName } from '../support/backup-names.ts';
 import * as fc from '../support/fast-check.ts';
@@ -21,7 +21,7 @@ const SEAL = { sizeBytes: 600, digest: '00000000' };
  * - `b`: a backup. `d`: a damaged one. `n`: one of a nightly job.
  * - `w`: writes alone. `k`: a new stream that begins early. `j`: one that skips entries. `r`: a new cluster id.
  */
-function build(events: string, rules = 'n99p10'): Destination {
+function build(events: string, rules = 'n99p10'): FollowedFiles {
   const files: ListedFile[] = [];
   const jobs = { a: { id: 1, sequence: 0, index: 0 }, b: { id: 2, sequence: 0, index: 0 } };
   let [index, clusterId] = [1, 7n];
@@ -62,7 +62,7 @@ function build(events: string, rules = 'n99p10'): Destination {
 }
 
 /** Returns the spans, each with its first step and the one at which it ends. */
-const describeSpans = (destination: Destination): string =>
+const describeSpans = (destination: FollowedFiles): string =>
   listSpans(destination)
     .map(({ state, startMs, endMs }) => `${state} ${startMs / STEP_MS}-${Math.round(endMs / STEP_MS)}`)
     .join(', ');
@@ -103,7 +103,7 @@ const histories = (letters: string): fc.Arbitrary<string> =>
   fc.string({ unit: fc.constantFrom(...letters.split('')), minLength: 5, maxLength: 40, size: 'max' });
 
 /** Judges a moment by its route, entry by entry. */
-function isRestorable(destination: Destination, timeMs: number): boolean {
+function isRestorable(destination: FollowedFiles, timeMs: number): boolean {
   const way = timeMs <= findEndMs(destination) ? findWay(destination, { timeMs }) : undefined;
   if (!way?.isAtEnd) return false;
   const { base, streams, lastIndex, revisionMin, losses } = planRoute(way, way.bases[0]!);

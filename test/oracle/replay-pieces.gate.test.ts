@@ -27,9 +27,9 @@ test('replays the backups of two jobs to each other, across compactions', { skip
   const { revision } = await write(server);
   for (const job of jobs) await job.catchUp();
   for (const job of jobs) await job.stop('SIGTERM');
-  const { verdict, inputs, pieces } = await verify(folder);
+  const { verdict, inputs, pieceFolders } = await verify(folder);
   assert.equal(verdict, 'good', JSON.stringify(inputs.at(-1)!.findings));
-  const { replays } = pieces[0]!;
+  const { replays } = pieceFolders[0]!;
   const compared = new Set(replays.filter(({ outcome }) => outcome === 'equal').map((each) => each.revision));
   assert.ok(compared.size >= 2, JSON.stringify(replays));
   assert.deepEqual([replays.at(-1)!.outcome, replays.at(-1)!.revision], ['ended', revision]);

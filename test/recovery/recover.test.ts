@@ -29,6 +29,7 @@ import { commit } from '../check/writer.ts';
 import { mapDatabase } from '../fuzz/database-map.ts';
 import { grant, put, remove } from '../store/apply/state-machine.ts';
 import { sealed, text } from '../store/database-builder.ts';
+import { needs } from '../support/needs.ts';
 import { faultyDisk, hastyDisk } from '../support/faulty-disk.ts';
 import { type GradedReport, recoverGraded } from '../support/graded-recovery.ts';
 import { liveAt, versionsIn } from '../support/recovery-truth.ts';
@@ -176,7 +177,7 @@ async function archived(t: TestContext): Promise<{ dataDir: string; backup: Uint
   };
 }
 
-test('combines archives, and names them in the report', async (t) => {
+test('combines archives, and names them in the report', needs('tar'), async (t) => {
   const { dataDir, backup } = await archived(t);
   const gz = fileOf(t, 'backup.db.gz', gzipSync(backup));
   rmSync(databasePath(dataDir));
@@ -191,7 +192,7 @@ test('combines archives, and names them in the report', async (t) => {
   }
 });
 
-test('reports an archive that is cut between two files or within one', async (t) => {
+test('reports an archive that is cut between two files or within one', needs('tar'), async (t) => {
   const { dataDir } = await archived(t);
   const names = filesIn(dataDir).paths.map((path) => path.slice(dataDir.length + 1));
   const tar = tarOf(dataDir, ...names.toSorted());

@@ -17,7 +17,7 @@ import {
   type Retention,
   type RetentionRules,
 } from '../../backups/retention.ts';
-import { isFollowed, type Stream } from '../../backups/streams.ts';
+import { isFollowed, type PieceStream } from '../../backups/streams.ts';
 import { describeAltered, listSeriesWarnings } from '../../backups/warnings.ts';
 import { listSpans } from '../../backups/windows.ts';
 import { extentChunks } from '../../base/fs/chunks.ts';
@@ -139,7 +139,7 @@ async function listPieces(
   // The job prunes meanwhile, so only a later listing shows which pieces are missing.
   const streams = (await listStreams(folder, context))
     .map((stream) => stream.filter(({ sizeBytes }) => sizeBytes !== undefined))
-    .map((stream): Stream => stream.map((piece) => ({ ...piece, digest: digests?.get(piece.path) })))
+    .map((stream): PieceStream => stream.map((piece) => ({ ...piece, digest: digests?.get(piece.path) })))
     .filter(({ length }) => length > 0);
   const destination = { series: [...listed, ...others], streams };
   const losses = listLostPieces(destination).filter(({ piece }) => isListed(piece));

@@ -2,7 +2,7 @@
 import type { Series } from '../../backups/catalog.ts';
 import type { PieceLoss } from '../../backups/lost-pieces.ts';
 import type { Retention, RetentionRules, RetentionScope } from '../../backups/retention.ts';
-import { listExpiredPieces, type Stream } from '../../backups/streams.ts';
+import { listExpiredPieces, type PieceStream } from '../../backups/streams.ts';
 import type { GapReason, TimeSpan } from '../../backups/windows.ts';
 
 /** A period in which any moment can be restored. */
@@ -46,7 +46,7 @@ export interface ListedPieces {
 /** Returns the number of pieces that go with the expired backups. */
 export function countExpiredPieces(
   planned: ReadonlyArray<readonly [Series, Retention]>,
-  streams: readonly Stream[],
+  streams: readonly PieceStream[],
   rules: RetentionRules & { scope: RetentionScope },
 ): number {
   return planned.flatMap(([series, retention]) => {
@@ -56,7 +56,7 @@ export function countExpiredPieces(
 }
 
 export function toListedPieces(
-  streams: readonly Stream[],
+  streams: readonly PieceStream[],
   { spans, losses, expiredCount }: { spans: TimeSpan[]; losses: PieceLoss[]; expiredCount: number },
 ): ListedPieces {
   const pieces = streams.flat();

@@ -5,7 +5,7 @@ import { catalog, CLOCK_SKEW_MS, nameSeries } from '../../backups/catalog.ts';
 import { isNamedAsText } from '../../backups/layouts.ts';
 import { chooseNewest } from '../../backups/newest.ts';
 import { findWay } from '../../backups/route.ts';
-import type { Destination } from '../../backups/streams.ts';
+import type { FollowedFiles } from '../../backups/streams.ts';
 import { describeShortfall } from '../../backups/warnings.ts';
 import type { KubeNeeds } from '../../check/kube-needs.ts';
 import type { Context } from '../../context.ts';
@@ -63,7 +63,7 @@ export async function chooseDestination(
   operand: string,
   { exclude, source, until }: DrillChoiceOptions & { until: Until | undefined },
   context: Context,
-): Promise<Destination | undefined> {
+): Promise<FollowedFiles | undefined> {
   if (!mayHavePieces(operand)) return undefined;
   const listed = await listBackups(operand, { exclude }, context);
   if (!listed.hasPieces) return undefined;

@@ -1,5 +1,5 @@
 /** The options of `restore`, and the request that they are parsed into before any data is opened. */
-import type { Destination } from '../../backups/streams.ts';
+import type { FollowedFiles } from '../../backups/streams.ts';
 import type { Owner } from '../../base/fs/disk.ts';
 import type { ShellText } from '../../base/text/shell.ts';
 import type { Context } from '../../context.ts';
@@ -88,7 +88,7 @@ export interface RestoreCaller extends Partial<RestoreCommandLine> {
   /** Whether the result is only tried out. The host is then ignored, and authentication is off. Users and roles are kept. */
   isTrial?: boolean;
   /** The series to use, of a destination of `backup --follow`. */
-  destination?: Destination | undefined;
+  destination?: FollowedFiles | undefined;
   /** Receives the time of the state of such a destination. */
   onFollowed?: (followed: { timeMs: number }) => void;
   /** The default version is that of the input, but at most this one. etcd upgrades older data itself. */

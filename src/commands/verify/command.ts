@@ -165,7 +165,7 @@ function printTotals(
   for (const line of noticeLines(result, { quiet, maxAge: call.given.get('max-age') })) writeNotice(line);
   if (!hasText || quiet) return;
   writeReport(
-    result.pieces.map(piecesLine).join('') +
+    result.pieceFolders.map(piecesLine).join('') +
       (result.fleet ? seriesCountLine(result.fleet) : backupCountLine(result)),
   );
 }

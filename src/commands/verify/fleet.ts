@@ -58,7 +58,7 @@ export async function verifyFleet(
     verdict: FAILURES_WORST_FIRST.find((worst) => series.some(({ verdict }) => verdict === worst)) ?? 'good',
     checkedAt: new Date().toISOString(),
     inputs: [],
-    pieces: [],
+    pieceFolders: [],
     folders: [...roots],
     skipped,
     newest: null,

@@ -7,7 +7,7 @@ import { listKeptStreams, listLostPieces } from '../../backups/lost-pieces.ts';
 import { isUsable } from '../../backups/name.ts';
 import { PIECES_FOLDER } from '../../backups/piece-name.ts';
 import { planRoute } from '../../backups/route.ts';
-import { type Destination, type FollowedBackup, isFollowed, type Piece } from '../../backups/streams.ts';
+import { type FollowedFiles, type FollowedBackup, isFollowed, type Piece } from '../../backups/streams.ts';
 import { argument, sh } from '../../base/text/shell.ts';
 import { step } from '../../base/text/step.ts';
 import { worstOutcome } from '../../check/outcome.ts';
@@ -34,7 +34,7 @@ export class PieceCheck implements AsyncDisposable {
   readonly #list: BackupList;
   readonly #isQuick: boolean;
   readonly #context: Context;
-  #destination: Destination = { series: [], streams: [] };
+  #destination: FollowedFiles = { series: [], streams: [] };
   /** The last good backup of each cluster id, with its unpacked files. */
   readonly #bases = new Map<bigint, OpenedBackup & { files: AsyncDisposableStack }>();
   readonly #read = new Set<Piece>();
@@ -126,7 +126,7 @@ export class PieceCheck implements AsyncDisposable {
     return quiet;
   }
 
-  async #join(streams: Destination['streams']): Promise<JoinedPieces> {
+  async #join(streams: FollowedFiles['streams']): Promise<JoinedPieces> {
     const joined = await joinPieces(streams, this.#quiet);
     for (const piece of streams.flat()) this.#read.add(piece);
     for (const { piece, message } of joined.unread) this.#unread.set(piece.path, message);

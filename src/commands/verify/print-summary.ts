@@ -36,8 +36,8 @@ export function worstFirst(inputs: readonly VerifiedInput[]): VerifiedInput[] {
 }
 
 /** Returns the inputs without those that stand for pieces. */
-function listBackupInputs({ inputs, pieces }: VerifyResult): VerifiedInput[] {
-  return inputs.filter((input) => !pieces.some(({ path }) => path === input.path));
+function listBackupInputs({ inputs, pieceFolders }: VerifyResult): VerifiedInput[] {
+  return inputs.filter((input) => !pieceFolders.some(({ path }) => path === input.path));
 }
 
 /** Reduces the result for one series to the figures of its row and its metrics. */
@@ -137,7 +137,7 @@ export function backupCountLine(result: VerifyResult): string {
   const inputs = listBackupInputs(result);
   const count = (state: BackupState): number => inputs.filter((input) => toState(input) === state).length;
   const backups = plural(inputs.length - count('missing'), 'backup');
-  const faults = new Set(result.pieces.flatMap(({ verdict }) => (verdict === 'good' ? [] : verdict)));
+  const faults = new Set(result.pieceFolders.flatMap(({ verdict }) => (verdict === 'good' ? [] : verdict)));
   return [
     `${backups}: ${withCommas(count('good'))} good, ${withCommas(count('damaged'))} damaged`,
     count('unchecked') > 0 ? `, ${count('unchecked')} unchecked` : '',

@@ -1,5 +1,5 @@
 /** Applies pieces to a backup of `backup --follow`, and judges the result by the next backup. */
-import type { Destination, FollowedBackup } from '../../backups/streams.ts';
+import type { FollowedFiles, FollowedBackup } from '../../backups/streams.ts';
 import { Pacer } from '../../base/work/pacer.ts';
 import type { Context } from '../../context.ts';
 import { CorruptError, isInaccessible, RefusedError, ToolError } from '../../errors.ts';
@@ -15,7 +15,7 @@ export interface OpenedBackup extends FollowedBackup {
 }
 
 export interface ReplayRequest {
-  destination: Destination;
+  destination: FollowedFiles;
   base: OpenedBackup;
   /** Without it, all pieces are applied. */
   next: OpenedBackup | undefined;

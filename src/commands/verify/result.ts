@@ -21,7 +21,7 @@ export interface VerifyResult {
   /** The inputs in the order of the check. A folder stands for the backups in it. */
   inputs: VerifiedInput[];
   /** The pieces of each folder of `backup --follow`, and the replays of its backups. */
-  pieces: VerifiedPieces[];
+  pieceFolders: VerifiedPieces[];
   /** The given paths that are folders of backups. */
   folders: string[];
   /** The entries of those folders that were not checked. */
@@ -38,7 +38,7 @@ export interface VerifyResult {
   tooOld: boolean;
   /** Doubts about the inputs as a series of backups, and the warnings of each input. They do not change the verdict. */
   warnings: string[];
-  /** With `recursive`, the folders. `inputs` and `pieces` are then empty, and the fields about the newest input are null. */
+  /** With `recursive`, the folders. `inputs` and `pieceFolders` are then empty, and the fields about the newest input are null. */
   fleet: VerifiedFleet | null;
 }
 

@@ -215,7 +215,7 @@ function toResult(lists: readonly BackupList[], series: VerifiedBackups): Verify
     verdict: isOnlyChanged ? 'changed' : verdict,
     checkedAt: new Date(series.checkedMs).toISOString(),
     inputs,
-    pieces: series.pieces,
+    pieceFolders: series.pieces,
     folders: lists.flatMap(({ path, isFolder }) => (isFolder ? path : [])),
     skipped: series.skipped.map(({ path, reason }) => ({ path, reason })),
     newest: series.newest?.path ?? null,

@@ -7,12 +7,13 @@ import { readMetas } from '../../../src/format/bolt/meta.ts';
 import { plainContext } from '../../../src/context.ts';
 import { canEditInPlace } from '../../../src/commands/migrate/files.ts';
 import { migrate } from '../../../src/commands/migrate/migrate.ts';
+import { NEEDS_LOCKS } from '../../support/needs.ts';
 import { hastyDisk } from '../../support/faulty-disk.ts';
 import { appendTo, copyFixture, endOf, treeOf } from '../../support/member-copy.ts';
 import { databaseOf, membersIn, runMigrate as run } from '../../support/migration.ts';
 import { scratch } from '../../support/scratch.ts';
 
-test('rolls back if the committed files do not read back as planned', async (t) => {
+test('rolls back if the committed files do not read back as planned', NEEDS_LOCKS, async (t) => {
   const dataDir = copyFixture(scratch(t), '3.6');
   const before = treeOf(dataDir);
   // The disk reports success for the rename of the database, but loses the new file.
@@ -25,7 +26,7 @@ test('rolls back if the committed files do not read back as planned', async (t) 
   assert.deepEqual(treeOf(dataDir), before);
 });
 
-test('supports a separate WAL directory', async (t) => {
+test('supports a separate WAL directory', NEEDS_LOCKS, async (t) => {
   const folder = scratch(t);
   const dataDir = copyFixture(folder, '3.7');
   const walDir = join(folder, 'log');
@@ -36,7 +37,7 @@ test('supports a separate WAL directory', async (t) => {
   assert.ok(!existsSync(join(dataDir, 'member', 'wal')));
 });
 
-test('truncates a torn tail as a server would', async (t) => {
+test('truncates a torn tail as a server would', NEEDS_LOCKS, async (t) => {
   const dataDir = copyFixture(scratch(t), '3.7');
   const { file, offset } = endOf(join(dataDir, 'member', 'wal'));
   appendTo(dataDir, (writer) =>
@@ -48,7 +49,7 @@ test('truncates a torn tail as a server would', async (t) => {
   assert.deepEqual([wal.reader.end!.verdict, wal.lastIndex], ['end', 33]);
 });
 
-test('a forced fix discards no intact record behind a hole in the WAL', async (t) => {
+test('a forced fix discards no intact record behind a hole in the WAL', NEEDS_LOCKS, async (t) => {
   const dataDir = copyFixture(scratch(t), '3.6');
   const { file } = endOf(join(dataDir, 'member', 'wal'));
   appendTo(dataDir, (writer) => {

@@ -7,6 +7,7 @@ import { v2Request } from '../../../src/format/proto/v2pb.ts';
 import { readDatabaseSchema } from '../../../src/datadir/schema-reader.ts';
 import { parseTarget } from '../../../src/commands/migrate/plan.ts';
 import { encodeIndex } from '../../../src/store/schema/rows.ts';
+import { NEEDS_LOCKS } from '../../support/needs.ts';
 import { unpacked } from '../../support/fixtures.ts';
 import { appendTo, copyFixture, copyMember, editRows, endOf } from '../../support/member-copy.ts';
 import { databaseOf, membersIn, obstaclesIn, recorder, runMigrate as run } from '../../support/migration.ts';
@@ -35,7 +36,7 @@ test('rejects invalid target versions', () => {
   refused('2.9', 'target version "2.9" not supported. Minimal "3.5"');
 });
 
-test('an enabled downgrade blocks every version except its target', async (t) => {
+test('an enabled downgrade blocks every version except its target', NEEDS_LOCKS, async (t) => {
   const folder = scratch(t);
   const enabled = (version: string): string => `{"target-version":"${version}.0","enabled":true}`;
   const dataDir = copyFixture(folder, '3.5');
@@ -54,7 +55,7 @@ test('an enabled downgrade blocks every version except its target', async (t) =>
   assert.match((await run(ready, '3.5')).notes.join(), /a downgrade to 3\.5\.0 is enabled/);
 });
 
-test('reports an entry for a newer server with etcdutl’s message', async (t) => {
+test('reports an entry for a newer server with etcdutl’s message', NEEDS_LOCKS, async (t) => {
   const folder = scratch(t);
   const dataDir = copyFixture(folder, '3.7');
   const last = readDatabaseSchema(databaseOf(dataDir)).consistentIndex!;
@@ -76,7 +77,7 @@ test('reports an entry for a newer server with etcdutl’s message', async (t) =
   );
 });
 
-test('cannot skip a version entry that the database has not applied', async (t) => {
+test('cannot skip a version entry that the database has not applied', NEEDS_LOCKS, async (t) => {
   const dataDir = copyFixture(scratch(t), '3.6');
   const last = readDatabaseSchema(databaseOf(dataDir)).consistentIndex!;
   appendTo(dataDir, (writer) => writer.entry(entry(last + 1, { clusterVersionSet: { ver: '3.6.0' } })));
@@ -87,7 +88,7 @@ test('cannot skip a version entry that the database has not applied', async (t) 
   });
 });
 
-test('raises a lagging commit index before it writes the record', async (t) => {
+test('raises a lagging commit index before it writes the record', NEEDS_LOCKS, async (t) => {
   const dataDir = copyFixture(scratch(t), '3.7');
   const applied = readDatabaseSchema(databaseOf(dataDir)).consistentIndex!;
   appendTo(dataDir, (writer) => writer.state({ term: 2, vote: 0n, commit: applied - 2 }));
@@ -96,7 +97,7 @@ test('raises a lagging commit index before it writes the record', async (t) => {
   assert.deepEqual(await obstaclesIn(dataDir, '3.5'), []);
 });
 
-test('rejects a database that does not match the WAL', async (t) => {
+test('rejects a database that does not match the WAL', NEEDS_LOCKS, async (t) => {
   const dataDir = copyFixture(scratch(t), '3.7');
   const term = Buffer.alloc(8);
   term.writeBigUInt64BE(9n);
@@ -113,7 +114,7 @@ test('rejects a database that does not match the WAL', async (t) => {
   });
 });
 
-test('v2 requests and unapplied entries block 3.7', async (t) => {
+test('v2 requests and unapplied entries block 3.7', NEEDS_LOCKS, async (t) => {
   const dataDir = tail(t, '3.5');
   await assert.rejects(run(dataDir, '3.7'), {
     code: BLOCKED,
@@ -129,7 +130,7 @@ test('v2 requests and unapplied entries block 3.7', async (t) => {
   assert.ok(wal.reader.end!.offset > before.offset);
 });
 
-test('drops v2 data only on request', async (t) => {
+test('drops v2 data only on request', NEEDS_LOCKS, async (t) => {
   const folder = scratch(t);
   const dataDir = copyFixture(folder, '3.5');
   const { consistentIndex, term } = readDatabaseSchema(databaseOf(dataDir));
@@ -157,7 +158,7 @@ test('drops v2 data only on request', async (t) => {
   assert.deepEqual(await obstaclesIn(dataDir, '3.6'), []);
 });
 
-test('corrects stale members in the database for 3.6 and later', async (t) => {
+test('corrects stale members in the database for 3.6 and later', NEEDS_LOCKS, async (t) => {
   const folder = scratch(t);
   const dataDir = copyFixture(folder, '3.5');
   const { members, consistentIndex } = readDatabaseSchema(databaseOf(dataDir));
@@ -184,7 +185,7 @@ test('corrects stale members in the database for 3.6 and later', async (t) => {
   assert.deepEqual([after.members, after.consistentIndex], [members, consistentIndex]);
 });
 
-test('does not write a removed member into a snapshot', async (t) => {
+test('does not write a removed member into a snapshot', NEEDS_LOCKS, async (t) => {
   const dataDir = copyFixture(scratch(t), '3.7');
   const { members, consistentIndex } = readDatabaseSchema(databaseOf(dataDir));
   const nodeId = members[0]!.id;

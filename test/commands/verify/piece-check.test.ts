@@ -15,7 +15,7 @@ import { scratch } from '../../support/scratch.ts';
 
 const newPath = (t: TestContext): string => join(scratch(t), 'dest');
 
-function summarize({ verdict, pieces: [pieces], inputs }: VerifyResult): string {
+function summarize({ verdict, pieceFolders: [pieces], inputs }: VerifyResult): string {
   const codes = inputs.flatMap(({ findings }) => findings).filter(({ severity }) => severity !== 'note');
   const outcomes = pieces?.replays.map(({ outcome }) => outcome) ?? [];
   return [`${verdict}:`, ...outcomes, ...codes.map(({ code }) => code)].join(' ');
@@ -97,7 +97,7 @@ for (const [title, change, expected] of CASES)
 test('replays past a damaged backup', async (t) => {
   const { path, backups } = await steadyFolder(t, newPath(t));
   truncateSync(backups[1]!, 300);
-  const [pieces] = (await verify(path)).pieces;
+  const [pieces] = (await verify(path)).pieceFolders;
   assert.deepEqual(
     pieces!.replays.map(({ nextPath, outcome, revision }) => [nextPath, outcome, revision]),
     [

@@ -131,7 +131,10 @@ class Job {
     try {
       while (!signal?.aborted) {
         const began = performance.now();
-        await this.#attempt('pieces', () => this.#runRound());
+        const round = this.#attempt('pieces', () => this.#runRound()).then(() => true);
+        // A destination that does not answer holds up the round, while the lag grows.
+        while (!(await Promise.race([round, sleep(intervalMs, false, { ref: false })])))
+          await onStatus?.(this.#readStatus());
         if (signal?.aborted) break;
         if (this.#fault) throw this.#fault.error;
         if (!this.#running && this.#isBackupDue()) this.#startBackup();
