@@ -24,21 +24,11 @@ import type { Context } from '../context.ts';
 import { CorruptError, RefusedError, ToolError } from '../errors.ts';
 import { type OpenedInput, openInput } from '../input/input.ts';
 import { assertChosen, type FolderUse, isRefused } from '../input/newest-backup.ts';
-import { listBackups } from '../input/backup-list.ts';
-import { mayHavePieces } from '../input/operand.ts';
-import { type JoinedPieces, joinPieces, readDestination } from '../input/pieces.ts';
+import { type JoinedPieces, joinPieces } from '../input/pieces.ts';
 import { indexRecords } from '../store/mvcc/index-records.ts';
 import type { Loss } from './evidence/losses.ts';
 import { UndatedError } from './evidence/until.ts';
-import type { RecoverReport } from './recover-summary.ts';
-import {
-  assertOutputs,
-  type OpenedOptions,
-  openRecovery,
-  type Recovery,
-  type RecoveryRequest,
-  writeRecovery,
-} from './recover.ts';
+import { type OpenedOptions, openRecovery, type Recovery } from './recover-opening.ts';
 
 export interface FollowedRequest extends OpenedOptions {
   folder: string;
@@ -93,22 +83,6 @@ export async function openFollowed(
   }
   if (failure) throw failure;
   return undefined;
-}
-
-/** Like `recover`. Returns undefined unless such a destination is the only input, and its pieces count. */
-export async function recoverFollowed(
-  paths: readonly string[],
-  options: RecoveryRequest,
-  context: Context,
-): Promise<RecoverReport | undefined> {
-  const [folder] = paths as [string];
-  if (paths.length > 1 || options.walDir !== undefined || !mayHavePieces(folder)) return undefined;
-  assertOutputs(paths, options);
-  const began = performance.now();
-  const destination = await readDestination(await listBackups(folder, options, context), context);
-  using followed =
-    destination && (await openFollowed({ ...options, folder, destination, use: 'recover' }, context));
-  return followed && (await writeRecovery(followed, { ...options, began }, context));
 }
 
 function assertReached(timeMs: number, { folder, destination }: FollowedRequest): void {

@@ -23,7 +23,7 @@ import { plainContext } from '../../src/context.ts';
 import { openInput } from '../../src/input/input.ts';
 import type { KnownLosses } from '../../src/recovery/recover-summary.ts';
 import { recover } from '../../src/commands/recover/command.ts';
-import { openRecovery } from '../../src/recovery/recover.ts';
+import { openRecovery } from '../../src/recovery/recover-opening.ts';
 import { filesIn, unchangedTree } from '../check/directories.ts';
 import { commit } from '../check/writer.ts';
 import { mapDatabase } from '../fuzz/database-map.ts';

@@ -11,7 +11,6 @@ import type { RunOptions } from '../../ui/options.ts';
 import { assertPointFor, readUntil } from '../../ui/until.ts';
 import type { RecoveryBaseKind } from '../../recovery/evidence/claim.ts';
 import { sharingInputs } from '../../input/input.ts';
-import { recoverFollowed } from '../../recovery/followed.ts';
 import { choosePointSources } from '../../state/point-sources.ts';
 
 /** The options of `recover`. */
@@ -163,8 +162,7 @@ export async function runRecover(
   const [first = '', ...others] = [inputs].flat();
   const request = { ...options, until };
   const sources = options.backups === undefined ? [first] : await choosePointSources(first, request, sharing);
-  const paths = [...sources, ...others];
-  const report = (await recoverFollowed(paths, request, sharing)) ?? (await recover(paths, request, sharing));
+  const report = await recover([...sources, ...others], request, sharing);
   const { base, replay, walEnds, backup } = report;
   return {
     paths: report.paths,

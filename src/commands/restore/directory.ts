@@ -8,7 +8,7 @@ import type { Context } from '../../context.ts';
 import type { Followed } from '../../recovery/followed.ts';
 import { assertOutside } from '../../output/path.ts';
 import { describeFirstLoss, type KnownLosses, lacksOnlyTail } from '../../recovery/recover-summary.ts';
-import type { Recovery } from '../../recovery/recover.ts';
+import type { Recovery } from '../../recovery/recover-opening.ts';
 import type { RestoreRequest } from './request.ts';
 import { pickFirstTarget, locateWalDir } from '../../output/member-target.ts';
 import { argument, option, sh } from '../../base/text/shell.ts';
@@ -42,7 +42,7 @@ export async function openInputRecovery(
   const target = pickFirstTarget(options.target);
   const { name, context } = input;
   for (const output of [target.dataDir, locateWalDir(target)]) assertOutside(output, name, walDir ?? name);
-  const { openRecovery } = await import('../../recovery/recover.ts');
+  const { openRecovery } = await import('../../recovery/recover-opening.ts');
   const refusal = acceptLoss ? undefined : (known: KnownLosses) => lossError(known, input, options);
   return await openRecovery(base ? [input, base] : [input], { ...options, refusal }, context);
 }

@@ -16,7 +16,8 @@ import {
   describeVerdict,
   lacksOnlyTail,
 } from '../../recovery/recover-summary.ts';
-import { openRecovery } from '../../recovery/recover.ts';
+import { writeBackup } from '../../output/write-backup.ts';
+import { openRecovery } from '../../recovery/recover-opening.ts';
 import type { SaveOptions, SaveReplay, SaveResult } from './types.ts';
 
 /** The result of `save` for a stopped member. */
@@ -52,7 +53,7 @@ export async function saveSnapshot(
   );
   const { report } = recovery;
   const written = await file.write(async (staged) => {
-    const backup = await recovery.write(staged, 'save');
+    const backup = await writeBackup(recovery.toBackup('save'), staged, context);
     recovery.assertUnchanged();
     return backup;
   });

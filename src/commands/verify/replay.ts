@@ -4,7 +4,7 @@ import { Pacer } from '../../base/work/pacer.ts';
 import type { Context } from '../../context.ts';
 import { CorruptError, isInaccessible, RefusedError, ToolError } from '../../errors.ts';
 import type { OpenedInput } from '../../input/input.ts';
-import { openRecovery, type Recovery } from '../../recovery/recover.ts';
+import { openRecovery, type Recovery } from '../../recovery/recover-opening.ts';
 import { GatheredLeaves } from '../../store/backend/gathered-leaves.ts';
 import { openDatabase } from '../../store/database.ts';
 import { hashKv } from '../../store/mvcc/hash.ts';

@@ -14,7 +14,7 @@ import { eachRecord } from '../../../store/mvcc/records.ts';
 import { createFile, outputTo, whileSyncing } from '../../../store/new-file.ts';
 import { BOLT_DRY_RUN, boltOutput, type Edits, rewrite, viewSource } from '../../../store/rewrite.ts';
 import { decodeSchema } from '../../../store/schema/state.ts';
-import type { Recovery } from '../../../recovery/recover.ts';
+import type { Recovery } from '../../../recovery/recover-opening.ts';
 import { assertBackupUndamaged } from '../../../output/write-backup.ts';
 import { copyToOthers } from './copies.ts';
 import { HISTORY_SHARE_MIN, type RowChanges } from './database.ts';
