@@ -1,6 +1,6 @@
 /** Plans and audits a recovery of inputs that are open. It creates no file. */
 import { Pacer } from '../base/work/pacer.ts';
-import { CorruptError, ignoreDataError, ToolError } from '../errors.ts';
+import { type CorruptError, ignoreDataError, ToolError } from '../errors.ts';
 import { ALARM_TYPE } from '../format/proto/rpcpb.ts';
 import type { Context } from '../context.ts';
 import type { OpenedInput } from '../input/input.ts';

@@ -129,7 +129,7 @@ class Job {
     const { signal } = this.#context;
     const { intervalMs, onStatus } = this.#options;
     try {
-      while (!signal?.aborted) {
+      while (!this.#context.signal?.aborted) {
         const began = performance.now();
         const round = this.#attempt('pieces', () => this.#runRound()).then(() => true);
         // A destination that does not answer holds up the round, while the lag grows.
