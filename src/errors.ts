@@ -244,7 +244,7 @@ export const CODES = {
   'kube.not-found': ['call', 'there is no such Kubernetes object, or more than one'],
   'kube.unsupported': [
     'call',
-    'the object has an encoding or a depth of nesting that this build does not read',
+    'the object has a type, an encoding or a depth of nesting that this build does not read',
   ],
   'kube.encrypted': ['call', 'the API server stored the object encrypted'],
 

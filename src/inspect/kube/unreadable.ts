@@ -22,11 +22,9 @@ export function explainUnreadable(key: string, value: KubeValue): Unreadable {
   if (encoding === 'cbor')
     return { key, kind: 'unsupported', reason: 'stored as CBOR, which is not supported' };
   if (encoding === 'json' && problem !== undefined) return { key, kind: 'unsupported', reason: problem };
-  const isUnknownType = kind !== undefined && problem === undefined;
-  const reason = isUnknownType
-    ? `unknown type ${apiVersion} ${kind}`
-    : `it does not decode${problem ? `: ${problem}` : ''}`;
-  return { key, kind: 'undecodable', reason };
+  if (kind !== undefined && problem === undefined)
+    return { key, kind: 'unsupported', reason: `unknown type ${apiVersion} ${kind}` };
+  return { key, kind: 'undecodable', reason: `it does not decode${problem ? `: ${problem}` : ''}` };
 }
 
 /** Returns the finding for a value without an object. */

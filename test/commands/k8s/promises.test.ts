@@ -121,7 +121,7 @@ test('lists every object that cannot be read', async () => {
     [
       ['/registry/configmaps/a/b', 'undecodable', 'it does not decode'],
       ['/registry/configmaps/a/text', 'undecodable', 'it does not decode'],
-      ['/registry/gadgets/a/new', 'undecodable', 'unknown type v9 Gadget'],
+      ['/registry/gadgets/a/new', 'unsupported', 'unknown type v9 Gadget'],
       ['/registry/secrets/a/b', 'encrypted', 'encrypted by secretbox, key key-1'],
       ['/registry/secrets/a/kms', 'kms', 'encrypted by kms, key vault'],
     ],
