@@ -129,6 +129,46 @@ describe('undoing a change', { skip }, () => {
     assert.equal(await show('deploy/added', '{.spec.replicas}'), '3');
   });
 
+  for (const [name, edit] of [
+    ['by-pipeline', (apply: (image: string) => string): string => apply('bad')],
+    ['by-hand', (): string => 'kubectl set image deploy/by-hand c=bad'],
+  ] as const)
+    test(`gives back an image that was changed ${name.replace('-', ' ')}, and leaves a later scale alone`, async () => {
+      const apply = (image: string, spec: object = { replicas: 2 }): string => {
+        const labels = { app: name };
+        const template = { metadata: { labels }, spec: { containers: [{ name: 'c', image }] } };
+        const head = { apiVersion: 'apps/v1', kind: 'Deployment', metadata: { name } };
+        const object = { ...head, spec: { ...spec, selector: { matchLabels: labels }, template } };
+        return `echo '${JSON.stringify(object)}' | kubectl apply --server-side --field-manager pipeline -f -`;
+      };
+      await run(apply('good'));
+      const steps = listSteps(await planUndo(edit(apply), `deploy/${name}`));
+      await run(`kubectl scale deploy/${name} --replicas 9\n${steps}`);
+      const owners = await show(
+        `deploy/${name}`,
+        '{range .metadata.managedFields[*]}{.manager} {.fieldsV1}{"\\n"}{end}',
+      );
+      assert.deepEqual(owners.match(/^\S+(?= .*"f:image")/gm), ['pipeline']);
+      assert.deepEqual(owners.match(/^\S+(?= \{"f:spec":\{"f:replicas")/gm), ['kubectl']);
+      await run(apply('next', {}));
+      const state = await show(
+        `deploy/${name}`,
+        '{.spec.replicas} {.spec.template.spec.containers[0].image}',
+      );
+      assert.equal(state, '9 next');
+    });
+
+  test('gives a field back to a manager that has lost all of its fields', async () => {
+    await run('kubectl create configmap lost-owner --from-literal a=1');
+    await run(
+      `kubectl patch cm lost-owner --field-manager first -p '{"metadata": {"labels": {"a/b": "1"}}}'`,
+    );
+    await run(listSteps(await planUndo('kubectl label cm lost-owner a/b-', 'cm lost-owner')));
+    const owned = await show('cm/lost-owner', '{.metadata.managedFields[?(@.manager=="first")].fieldsV1}');
+    assert.match(owned, /"f:a\/b"/);
+    assert.doesNotMatch(await show('cm/lost-owner', '{.metadata.managedFields[*].manager}'), /etcdkit/);
+  });
+
   test('puts a removed variable back in its place', async () => {
     await run(await changeVariables('removed', 'A-'));
     assert.equal(await showVariables('removed'), 'A=1 B=2 ');

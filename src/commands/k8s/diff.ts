@@ -85,7 +85,7 @@ export async function k8sDiff(
   assertPointFor({ ...options, rev: parseSide(before).revision || parseSide(after).revision });
   const output = chooseOutput(options, selection);
   using staged = output === undefined ? undefined : stageDirectory(context.disk, output);
-  const writer = staged && new RevertWriter(staged, output!);
+  const writer = staged && new RevertWriter(staged, output!, options);
   const state = { ...toStateOptions(options, context), includedKeys: new Keyring() };
   const sides = { before: { ...state, name: before }, after: { ...state, name: after, until: undefined } };
   const view = new ObjectView(selection, options, writer);
@@ -115,7 +115,10 @@ export async function k8sDiff(
       steps.flatMap(({ commands }) => commands),
       steps,
     ),
-    warnings: unknownFields ? [`fields of a newer Kubernetes are not compared: ${unknownFields}`] : [],
+    warnings: [
+      ...(unknownFields ? [`fields of a newer Kubernetes are not compared: ${unknownFields}`] : []),
+      ...(writer?.keptFields ?? []),
+    ],
   };
 }
 

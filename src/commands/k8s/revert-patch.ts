@@ -1,15 +1,19 @@
-/** Builds the two patches that undo the change of an object: one for its fields, and one for their managers. */
+/** Builds the two patches that undo the change of an object: one for its fields, and the template of one for their managers. */
 import { createTestedPatch, type PatchOperation } from '../../format/kube/json-patch.ts';
-import { membersOf, valueAt } from '../../format/kube/members.ts';
+import { selectOwnersOfChanges } from '../../format/kube/managers.ts';
+import { itemsAt, membersOf, valueAt } from '../../format/kube/members.ts';
 import type { RegistryKey } from '../../format/kube/registry.ts';
 import type { JsonObject } from '../../format/proto/json-ids.ts';
 import { isObject } from '../../format/proto/member-json.ts';
 import { applyReady } from './apply-ready.ts';
+import { createManagersTemplate } from './revert-managers.ts';
 
 export interface RevertPatches {
   fields: PatchOperation[];
   /** Undefined if the old object has no `managedFields`. */
-  managers: PatchOperation[] | undefined;
+  managers: string | undefined;
+  /** The object as the first patch leaves it. */
+  target: JsonObject;
 }
 
 /** Returns undefined if the versions differ only in fields that `--apply-ready` strips. */
@@ -22,12 +26,12 @@ export function createRevertPatches(
   const changes = createTestedPatch(after, target);
   if (changes.length === 0) return undefined;
   const sameObject = { op: 'test', path: '/metadata/uid', value: valueAt(after, 'metadata.uid') ?? null };
-  const managedFields = valueAt(before, 'metadata.managedFields');
+  const managedFields = itemsAt(before, 'metadata.managedFields');
+  const owners = selectOwnersOfChanges({ fields: target, managedFields }, after);
   return {
     fields: [sameObject, ...changes],
-    managers: managedFields
-      ? [sameObject, { op: 'add', path: '/metadata/managedFields', value: managedFields }]
-      : undefined,
+    managers: managedFields.length > 0 ? createManagersTemplate(after, owners) : undefined,
+    target,
   };
 }
 

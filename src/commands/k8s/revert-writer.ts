@@ -3,7 +3,6 @@ import { join } from 'node:path';
 import type { StagedDirectory } from '../../base/fs/staging.ts';
 import { argument, sh, type ShellText, withOperands } from '../../base/text/shell.ts';
 import { step, type Step } from '../../base/text/step.ts';
-import type { PatchOperation } from '../../format/kube/json-patch.ts';
 import { textAt } from '../../format/kube/members.ts';
 import type { RegistryKey } from '../../format/kube/registry.ts';
 import { apiGroup, qualifiedName } from '../../format/kube/resources.ts';
@@ -14,7 +13,8 @@ import { MANAGERS_FOLDER, PREREQUISITE_FOLDERS } from './apply-steps.ts';
 import type { KubeOptions } from './input.ts';
 import { manifestName } from './manifest-name.ts';
 import type { LeftOut } from './manifest-writer.ts';
-import type { ObjectPair } from './object-change.ts';
+import { describeChange, type ObjectPair, type ShownOptions } from './object-change.ts';
+import { REVERT_MANAGER } from './revert-managers.ts';
 import { createRevertPatches } from './revert-patch.ts';
 import { decodingFlags, namespaceFlag } from './selection.ts';
 
@@ -25,6 +25,9 @@ const NAMES_MAX = 200;
 
 export class RevertWriter {
   readonly leftOut = new Map<string, LeftOut>();
+  /** For each patched object, the listed changes that stay. */
+  readonly keptFields: string[] = [];
+  readonly #shown: ShownOptions;
   readonly #staged: StagedDirectory;
   readonly #output: string;
   readonly #commands: ShellText[] = [];
@@ -32,7 +35,8 @@ export class RevertWriter {
   readonly #removed = new Map<string | undefined, string[]>([[undefined, []]]);
   readonly #unwritten: Array<{ name: string; content: Uint8Array }> = [];
 
-  constructor(staged: StagedDirectory, output: string) {
+  constructor(staged: StagedDirectory, output: string, shown: ShownOptions) {
+    this.#shown = shown;
     this.#staged = staged;
     this.#output = output.replace(/(?<=.)\/+$/, '');
   }
@@ -91,7 +95,8 @@ export class RevertWriter {
   }
 
   /** Returns the reason if the object gets no patch. */
-  #writePatches({ change, place, before, after }: ObjectPair): string | undefined {
+  #writePatches(pair: ObjectPair): string | undefined {
+    const { change, place, before, after } = pair;
     if (change === 'added') return 'it was added, and nothing is deleted';
     if (!before || !after) return 'it is unreadable';
     const reason = reasonToLeaveOut(before, place) ?? reasonToLeaveOut(after, place);
@@ -101,25 +106,38 @@ export class RevertWriter {
     if (textAt(before, 'apiVersion') !== apiVersion) return 'it is stored in another API version now';
     const patches = createRevertPatches({ before, after }, place);
     if (!patches) return 'the cluster sets the fields that differ';
-    const name = manifestName(place, '.json');
-    const patch = (file: string, operations: readonly PatchOperation[]): ShellText => {
-      const lines = operations.map((operation) => `  ${stringifyJson(operation)}`);
-      this.#unwritten.push({ name: file, content: Buffer.from(`[\n${lines.join(',\n')}\n]\n`) });
-      return patchCommand(place, { apiVersion, path: join(this.#output, file) });
-    };
-    const first = patch(name, patches.fields);
-    const second = patches.managers && patch(`${MANAGERS_FOLDER}/${name}`, patches.managers);
-    this.#commands.push(second ? sh`${first} && ${second}` : first);
+    const kept = describeChange({ ...pair, after: patches.target }, this.#shown)?.values ?? [];
+    if (kept.length > 0)
+      this.keptFields.push(
+        `${pair.key}: the patch does not revert ${kept.map(({ field }) => field).join(', ')}`,
+      );
+    const lines = patches.fields.map((operation) => `  ${stringifyJson(operation)}`);
+    const fields = this.#addFile(manifestName(place, '.json'), `[\n${lines.join(',\n')}\n]\n`);
+    const kubectl = (verb: ShellText, flags: ShellText): ShellText =>
+      sh`kubectl ${verb} ${withOperands(nameObject(place, apiVersion), [namespaceFlag(place.namespace), flags])}`;
+    const commands = [
+      kubectl(
+        sh`patch`,
+        sh`--field-manager ${argument(REVERT_MANAGER)} --type json --patch-file ${argument(fields)}`,
+      ),
+    ];
+    if (patches.managers !== undefined) {
+      const template = this.#addFile(`${MANAGERS_FOLDER}/${manifestName(place, '.tmpl')}`, patches.managers);
+      const get = kubectl(sh`get`, sh`-o ${argument(`go-template-file=${template}`)}`);
+      commands.push(sh`&& ${get} | ${kubectl(sh`patch`, sh`--type json --patch-file /dev/stdin`)}`);
+    }
+    this.#commands.push(sh`${commands}`);
     return undefined;
+  }
+
+  /** Returns the path that the file will have. */
+  #addFile(name: string, text: string): string {
+    this.#unwritten.push({ name, content: Buffer.from(text) });
+    return join(this.#output, name);
   }
 }
 
 /** The paths of a patch hold for one version of the API, so the command names it. The core group is empty. */
-function patchCommand(
-  { resource, namespace, name }: RegistryKey,
-  { apiVersion, path }: { apiVersion: string; path: string },
-): ShellText {
-  const type = [resource, apiVersion.split('/').at(-1), apiGroup(apiVersion)].join('.');
-  const flags = [namespaceFlag(namespace), sh`--type json --patch-file ${argument(path)}`];
-  return sh`kubectl patch ${withOperands([type, name], flags)}`;
+function nameObject({ resource, name }: RegistryKey, apiVersion: string): string[] {
+  return [[resource, apiVersion.split('/').at(-1), apiGroup(apiVersion)].join('.'), name];
 }

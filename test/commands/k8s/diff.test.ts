@@ -106,10 +106,27 @@ test('leaves the fields alone that --apply-ready strips', async () => {
     { op: 'test', path: '/metadata/annotations/note', value: 'x' },
     { op: 'remove', path: '/metadata/annotations/note' },
   ]);
-  assert.deepEqual(readPatch(result, 'managers/08_persistentvolumeclaims_a_c.json'), [
-    sameObject,
-    { op: 'add', path: '/metadata/managedFields', value: managedFields },
+  assert.deepEqual(result.warnings, [
+    '/registry/persistentvolumeclaims/a/c: the patch does not revert metadata.finalizers, spec.volumeName',
   ]);
+});
+
+test('gives only the reverted fields back to their managers', async () => {
+  const owning = (manager: string, ...names: string[]): object => ({
+    manager,
+    fieldsV1: { 'f:data': Object.fromEntries(names.map((name) => [`f:${name}`, {}])) },
+  });
+  const managedFields = [owning('pipeline', '{{edited', 'same'), owning('bystander', 'same')];
+  const state = (n: number): ObjectWrites => [
+    ['configmaps/a/c', ['ConfigMap', { metadata: { managedFields }, data: { '{{edited': n, same: 0 } }]],
+  ];
+  const { output, warnings } = await compare(state(1), state(2), { kind: 'cm', revert: true });
+  const template = readFileSync(join(output!, 'managers/04_configmaps_a_c.tmpl'), 'utf8');
+  assert.ok(
+    template.includes(String.raw`{"manager":"pipeline","fieldsV1":{"f:data":{"f:\u007b{edited":{}}}}`),
+  );
+  assert.doesNotMatch(template, /same|bystander/);
+  assert.deepEqual(warnings, []);
 });
 
 test('writes no patch for another uid, a Node, a volume or another API version', async () => {

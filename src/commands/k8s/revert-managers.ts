@@ -1,0 +1,74 @@
+/**
+ * Builds the template that gives reverted fields back to their managers, and leaves all other fields with theirs.
+ *
+ * A fixed patch cannot do that: `managedFields` is a list whose order and content may have changed since the backup. So
+ * `kubectl get -o go-template-file` turns the live list into a JSON Patch. That patch adds each reverted field to the
+ * entry of its old manager, and drops the entry of the revert itself.
+ */
+import { Pointer } from 'rfc6902';
+import { membersOf, textAt } from '../../format/kube/members.ts';
+import { type JsonObject, type JsonValue, stringifyJson } from '../../format/proto/json-ids.ts';
+
+/** The field manager under which the first patch sets the fields back. */
+export const REVERT_MANAGER = 'etcdkit-revert';
+
+const LIST = '/metadata/managedFields';
+
+/** `entries` are the old entries of `managedFields`, each with only its reverted fields. */
+export function createManagersTemplate(object: JsonObject, entries: readonly JsonObject[]): string {
+  const uid = toText(textAt(object, 'metadata.uid'));
+  // Of two entries with one identity, the API server keeps the later one. It then drops an entry without fields.
+  const emptied = {
+    manager: REVERT_MANAGER,
+    operation: 'Update',
+    apiVersion: object['apiVersion'],
+    fieldsType: 'FieldsV1',
+    fieldsV1: {},
+  };
+  const lines = [
+    `[{"op":"test","path":"/metadata/uid","value":${uid}}`,
+    ...entries.flatMap(giveBack),
+    `${append(emptied)}]`,
+  ];
+  return `${lines.join('\n')}\n`;
+}
+
+/** Adds the fields to the live entry of the manager. If there is none, it appends the old entry. */
+function giveBack(entry: JsonObject): string[] {
+  // The version is part of the identity of an update, but not of an apply.
+  const identity = ['manager', 'operation', 'subresource'];
+  if (entry['operation'] !== 'Apply') identity.push('apiVersion');
+  const matches = identity.map((name) => `(eq (or .${name} "") ${toLiteral(textAt(entry, name))})`);
+  const tests = ['manager', 'operation'].map(
+    (name) => `,{"op":"test","path":"${LIST}/{{$index}}/${name}","value":${toText(textAt(entry, name))}}`,
+  );
+  return [
+    '{{$isLive := false}}{{range $index, $entry := .metadata.managedFields -}}',
+    `{{if and ${matches.join(' ')}}}{{$isLive = true}}`,
+    ...tests,
+    `{{$path := print "${LIST}/" $index "/fieldsV1"}}{{with .fieldsV1}}`,
+    addMissing(entry['fieldsV1']),
+    '{{end}}{{end}}{{end}}',
+    `{{if not $isLive}}${append(entry)}{{end}}`,
+  ];
+}
+
+/** Adds those parts of a set of fields that the live set at `$path` lacks. */
+function addMissing(fields: JsonValue | undefined): string {
+  const parts = Object.entries(membersOf(fields)).map(([part, inner]) => {
+    const step = toLiteral(stringifyJson(new Pointer(['', part]).toString()).slice(1, -1));
+    const add = `,{"op":"add","path":"{{print $path ${step}}}","value":${toText(inner)}}`;
+    const descend = `{{$path := print $path ${step}}}${addMissing(inner)}`;
+    return `{{with index . ${toLiteral(part)}}}${descend}{{else}}${add}{{end}}`;
+  });
+  return parts.join('\n');
+}
+
+const append = (entry: JsonObject): string => `,{"op":"add","path":"${LIST}/-","value":${toText(entry)}}`;
+
+/** Returns JSON in which no action begins. Two opening braces can meet only within a string. */
+const toText = (value: JsonValue | undefined): string =>
+  stringifyJson(value ?? null).replaceAll(/\{(?=\{)/g, String.raw`\u007b`);
+
+/** Returns a string of Go, which has all the escapes that JSON writes. */
+const toLiteral = (text: string): string => JSON.stringify(text.toWellFormed());
