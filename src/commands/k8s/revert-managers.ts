@@ -5,7 +5,7 @@
  * `kubectl get -o go-template-file` turns the live list into a JSON Patch. That patch adds each reverted field to the
  * entry of its old manager, and drops the entry of the revert itself.
  */
-import { Pointer } from 'rfc6902';
+import { toPathStep } from '../../format/kube/json-patch.ts';
 import { membersOf, textAt } from '../../format/kube/members.ts';
 import { type JsonObject, type JsonValue, stringifyJson } from '../../format/proto/json-ids.ts';
 
@@ -17,7 +17,7 @@ const LIST = '/metadata/managedFields';
 /** `entries` are the old entries of `managedFields`, each with only its reverted fields. */
 export function createManagersTemplate(object: JsonObject, entries: readonly JsonObject[]): string {
   const uid = toText(textAt(object, 'metadata.uid'));
-  // Of two entries with one identity, the API server keeps the later one. It then drops an entry without fields.
+  // The API server keeps the later of two entries with one identity. It then drops an entry without fields.
   const emptied = {
     manager: REVERT_MANAGER,
     operation: 'Update',
@@ -56,7 +56,7 @@ function giveBack(entry: JsonObject): string[] {
 /** Adds those parts of a set of fields that the live set at `$path` lacks. */
 function addMissing(fields: JsonValue | undefined): string {
   const parts = Object.entries(membersOf(fields)).map(([part, inner]) => {
-    const step = toLiteral(stringifyJson(new Pointer(['', part]).toString()).slice(1, -1));
+    const step = toLiteral(stringifyJson(toPathStep(part)).slice(1, -1));
     const add = `,{"op":"add","path":"{{print $path ${step}}}","value":${toText(inner)}}`;
     const descend = `{{$path := print $path ${step}}}${addMissing(inner)}`;
     return `{{with index . ${toLiteral(part)}}}${descend}{{else}}${add}{{end}}`;

@@ -19,6 +19,9 @@ export function createTestedPatch(current: JsonObject, target: JsonObject): Patc
   return diffValues(current, target, new Pointer()) as PatchOperation[];
 }
 
+/** Returns the part of a path that selects a member, with its slash. */
+export const toPathStep = (name: string): string => new Pointer(['', name]).toString();
+
 const test = (at: Pointer, value: JsonValue | undefined): Operation => ({
   op: 'test',
   path: at.toString(),
