@@ -273,6 +273,8 @@ export const CODES = {
   'edit.in-place': ['call', 'a member cannot be edited in place'],
   'edit.rejected': ['call', 'an edit is not possible in this state'],
   'kv.clusters': ['call', 'the endpoints lead to several clusters'],
+  'kv.incomplete': ['call', 'the input may lack keys that would be deleted'],
+  'kv.kubernetes': ['call', 'Kubernetes objects cannot be moved or deleted in etcd itself'],
   'kv.record': ['call', 'the file is not a record of kv restore'],
   'kv.preview': ['call', 'the cluster does not have the revision of the reviewed preview'],
 

@@ -1,6 +1,6 @@
 /** The next step after a check, as data and in words, and the commands that hints suggest. */
 import { freeName } from '../base/fs/directory.ts';
-import { argument, sh, type ShellText } from '../base/text/shell.ts';
+import { argument, sh, type ShellText, withOperands } from '../base/text/shell.ts';
 import { CorruptError } from '../errors.ts';
 import { step, type Step, toSteps } from '../base/text/step.ts';
 
@@ -176,3 +176,10 @@ export const LOGIN_ADVICE = 'export ETCDCTL_USER=root and ETCDCTL_PASSWORD';
 /** Returns the words before such a command. */
 export const withLogin = (text: string, hasUsers: boolean): string =>
   hasUsers ? `${text} (the cluster has users, so first ${LOGIN_ADVICE})` : text;
+
+/** Returns the command for a backup that has only one prefix. */
+export const restorePartCommand = (path: string, prefix: string): ShellText =>
+  sh`etcdkit kv restore ${argument(path)} ${withOperands([prefix], sh`--prefix --dry-run --endpoints URL`)}`;
+
+export const restorePartStep = (path: string, prefix: string): Step =>
+  step('to preview the restore of these keys into a running cluster', restorePartCommand(path, prefix));

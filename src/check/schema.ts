@@ -26,7 +26,7 @@ import {
   DOWNGRADE,
   META_FIELDS,
 } from '../store/schema/buckets.ts';
-import { ORIGIN_KEY } from '../store/schema/origin.ts';
+import { findPartPrefix, ORIGIN_KEY } from '../store/schema/origin.ts';
 import { placeOf } from '../store/schema/rows.ts';
 import {
   decodeSchema,
@@ -77,13 +77,15 @@ export function checkSchema(walk: DatabaseWalk, sink: FindingSink): SchemaState 
   // A row that was not read must not be reported as one that does not exist.
   const isRead = (...buckets: BucketName[]): boolean => buckets.every((name) => !walk.lostBuckets.has(name));
   if (isRead('meta')) checkMeta(walk, state, report);
-  if (isRead('members')) checkMembership(state, report);
+  // A part has no members, and lacks the records of other prefixes.
+  const isPart = findPartPrefix(state) !== undefined;
+  if (isRead('members') && !isPart) checkMembership(state, report);
   if (isRead('members')) checkVoters(state, report);
   if (isRead('meta', 'cluster')) checkVersions(state, report);
   checkCluster(state, report);
   if (isRead('authUsers', 'authRoles')) checkAuth(walk, state, report);
   checkMessages(walk, report);
-  checkMarks(walk, report);
+  checkMarks(walk, report, { isPart });
   if (isRead('lease')) checkKeyLeases(walk, report);
   return state;
 }
@@ -325,7 +327,7 @@ function checkMessages(walk: DatabaseWalk, report: Report): void {
   }
 }
 
-function checkMarks(walk: DatabaseWalk, report: Report): void {
+function checkMarks(walk: DatabaseWalk, report: Report, { isPart }: { isPart: boolean }): void {
   const { scheduled, finished } = walk.marks;
   if (finished !== undefined && (scheduled === undefined || scheduled < finished)) {
     report(
@@ -360,7 +362,8 @@ function checkMarks(walk: DatabaseWalk, report: Report): void {
         where,
       );
   }
-  if (history && !history.isIncomplete && history.revision < (finished ?? 0) && history.recordCount > 0) {
+  if (isPart || !history || history.isIncomplete) return;
+  if (history.revision < (finished ?? 0) && history.recordCount > 0) {
     const cause = 'an older etcd compacted at a deletion, or records are lost';
     const message = `the newest record is at revision ${history.revision}, below the compaction at ${finished}: ${cause}`;
     report('mvcc.compaction', 'note', message, 'key');

@@ -2,6 +2,7 @@
 import { basename } from 'node:path';
 import type { Finding } from '../errors.ts';
 import { isDirectoryKind } from '../datadir/paths.ts';
+import { describePart } from '../store/schema/origin.ts';
 import { VERSIONS } from '../store/versions.ts';
 import type { VerifyReport } from './report.ts';
 
@@ -27,6 +28,7 @@ export function listVerifyWarnings(report: VerifyReport): string[] {
   return [
     ...alarms,
     ...(origin?.isLossy ? ['it comes from a partial recovery'] : []),
+    ...(origin?.prefix === undefined ? [] : [`it ${describePart(origin.prefix)}`]),
     ...(origin?.isNewer ? ['its origin record needs a newer etcdkit'] : []),
     ...(next.step?.kind === 'do-not-start' ? ['etcd cannot start from it'] : []),
   ];

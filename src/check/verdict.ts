@@ -14,7 +14,7 @@ import { type SchemaState, schemaVersionOf } from '../store/schema/state.ts';
 import { changedWhileRead } from '../store/database.ts';
 import { hintSteps, step } from '../base/text/step.ts';
 import type { AdvisedAction } from './advice.ts';
-import { verifyCommand } from './advice.ts';
+import { restorePartStep, verifyCommand } from './advice.ts';
 import { type Facts, Findings, leavesUnchecked, type VerifyReport } from './report.ts';
 
 /** Number of attempts to read an input that keeps changing. */
@@ -149,6 +149,9 @@ function nextStep(judged: Omit<Judged, 'bytes'>, findings: Findings): AdvisedAct
   if (alarmCount > 0 && alarmCount === findings.damageCount) return { kind: 'compare-members' };
   const step = isDirectoryKind(kind) ? stepForDirectory(judged, findings) : stepForFile(path, kind, findings);
   if (step.kind === 'restore' && judged.origin?.isNewer) return { kind: 'verify-with-newer' };
+  const prefix = judged.origin?.prefix;
+  if (step.kind === 'restore' && prefix !== undefined)
+    return { kind: 'hint', hint: [restorePartStep(path, prefix)] };
   if (judged.alarms.every(({ alarm }) => alarm !== ALARM_TYPE.nospace)) return step;
   if (step.kind === 'start') return { kind: 'start-full' };
   return step.kind === 'restore' && step.hasDigest ? { kind: 'free-space', path } : step;

@@ -1,6 +1,6 @@
 /**
- * Expands folders to the backups in them, for every command. Files are skipped by name and never by content, because
- * an empty or overwritten backup must be reported as damaged.
+ * Expands folders to the backups in them, for every command. Files are skipped by name, because an empty or
+ * overwritten backup must be reported as damaged. Only the record of a part shows that a file is no whole backup.
  */
 import { basename, dirname, join } from 'node:path';
 import { partitionPoint } from '../base/bytes/order.ts';
@@ -38,6 +38,7 @@ import {
 } from '../backups/layouts.ts';
 import { locate } from './location.ts';
 import { isLocalDirectory } from './operand.ts';
+import { skipParts } from './parts.ts';
 import { isS3Url } from './s3/url.ts';
 
 export interface ListOptions {
@@ -155,7 +156,7 @@ export async function listFolderBackups(
   const isExcluded = await loadMatcher(options.exclude);
   const list: BackupList = { path: folder.path, isFolder: true, backups: [], skipped: [] };
   await addFolder(list, folder, [], { isExcluded, options, context, listings: new Map(), added: new Map() });
-  return withNewest(list, options.newest ?? Infinity);
+  return withNewest(skipParts(list), options.newest ?? Infinity);
 }
 
 /** Returns the list of an operand that cannot be listed. Throws the error again if it concerns the whole run. */

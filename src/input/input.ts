@@ -111,7 +111,7 @@ async function openOperand(operand: string, options: InputOptions, context: Cont
     return await openOperand(only, options, context);
   }
   const newest = folder && options.takesNewest ? await takeNewest(operand, folder, context) : undefined;
-  if (newest !== undefined) return await openOperand(newest, options, context);
+  if (newest !== undefined) return await openNewest(newest, options, context);
   const origin = folder ? originOfFolder(folder) : originOfFile(operand, object, context);
   const walInner = walPathInArchive(options, origin?.archive);
   if (!origin && (options.skipsLevelCopy || findLevelDatabase(operand) === undefined))
@@ -131,6 +131,14 @@ async function openOperand(operand: string, options: InputOptions, context: Cont
   return shared && origin
     ? borrowed(scratch, options)
     : new OpenedInput(scratch.name, options, scratch.context, scratch);
+}
+
+async function openNewest(path: string, options: InputOptions, context: Context): Promise<OpenedInput> {
+  using stack = new DisposableStack();
+  const input = stack.use(await openOperand(path, options, context));
+  (await import('./parts.ts')).assertNotPart(input);
+  stack.move();
+  return input;
 }
 
 /** Returns the newest backup of a folder of backups, and names it in a notice. */

@@ -229,6 +229,7 @@ export function originOfResult(
     isLossy,
     doubt,
     isEarlier: until !== undefined,
+    prefix: earlier?.prefix,
   };
 }
 

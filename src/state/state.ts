@@ -37,7 +37,7 @@ import type { KeyEntry } from '../store/mvcc/key-directory.ts';
 import { valueOf } from '../store/mvcc/key-value.ts';
 import { schemaOfView } from '../datadir/schema-reader.ts';
 import { encodeRevision } from '../store/mvcc/record.ts';
-import { ORIGIN_KEY, originOf } from '../store/schema/origin.ts';
+import { describePart, type Origin, ORIGIN_KEY, originOf } from '../store/schema/origin.ts';
 import type { Until } from '../recovery/evidence/until.ts';
 import type { ShownPart } from '../recovery/evidence/shown-records.ts';
 import { disposableList } from '../base/closing.ts';
@@ -104,6 +104,8 @@ export class State {
   readonly isLive: boolean;
   /** Whether a partial recovery has written the input, so that keys may be missing or old. */
   readonly isPartial: boolean;
+  /** How etcdkit has derived the input. */
+  readonly origin: Origin | undefined;
   /** The flags that a suggested command needs to read the same input, each with a leading space. */
   readonly inputFlags: ShellText;
   /** The same without `--backups`, for a command that takes no point. */
@@ -151,6 +153,7 @@ export class State {
     this.wal = fields.wal;
     this.isLive = fields.isLive;
     this.isPartial = fields.isPartial;
+    this.origin = fields.origin;
     this.inputFlags = fields.inputFlags;
     this.ownFlags = fields.ownFlags;
     this.revision = fields.revision;
@@ -506,7 +509,7 @@ async function openState(
   if (past) context.notice?.(`reading the earlier history from ${past.origin}`, 'routine');
   if (point && !('revision' in until)) context.notice?.(`reading at ${point.message}`, 'routine');
   if (point?.doubt) findings.add(point.doubt);
-  const isPartial = reportOrigin(
+  const origin = reportOrigin(
     newest,
     { path, report: options.acceptsPartial ? undefined : findings.add },
     context,
@@ -532,7 +535,8 @@ async function openState(
     newestRows: rows,
     wal,
     isLive: opening.isLive,
-    isPartial,
+    isPartial: origin?.isLossy === true,
+    origin,
     inputFlags,
     ownFlags,
     revision: isPast ? revision : current,
@@ -553,19 +557,20 @@ async function openState(
   });
 }
 
-/** Returns whether a partial recovery has written the rows. Without `report`, that is only a notice. */
+/** Returns the origin of the rows, and names its limits. Without `report`, a partial recovery is only a notice. */
 function reportOrigin(
   { rows, revision }: Newest,
   { path, report }: { path: string; report: FindingSink | undefined },
   { notice }: Context,
-): boolean {
-  if (!rows.get('meta', Buffer.from(ORIGIN_KEY))) return false;
+): Origin | undefined {
+  if (!rows.get('meta', Buffer.from(ORIGIN_KEY))) return undefined;
   const schema = schemaOfView(rows, path, () => {});
   const origin = originOf(schema, revision);
   if (origin?.isNewer) notice?.(`${path} is in doubt: ${origin.doubt}`);
-  if (!origin?.isLossy) return false;
+  if (origin?.prefix !== undefined) notice?.(`${path} ${describePart(origin.prefix)}`);
+  if (!origin?.isLossy) return origin;
   const message = `${path} comes from a partial recovery, so keys may be missing or old`;
   if (report) report({ code: 'recover.loss', severity: 'lossy', where: { file: path }, message });
   else notice?.(message);
-  return true;
+  return origin;
 }

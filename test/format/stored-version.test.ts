@@ -98,6 +98,6 @@ test('a later record of a stop is neither followed nor overwritten', async (t) =
 
 test('a later record of kv restore is not continued', (t) => {
   const header = { clusterId: '1', sourceRevision: 1, range: '', guard: 'absent', previewRevision: 1 };
-  const path = save(t, 'record.jsonl', `${JSON.stringify({ ...header, version: 2 })}\n`);
+  const path = save(t, 'record.jsonl', `${JSON.stringify({ ...header, version: 3 })}\n`);
   assert.throws(() => new RestoreRecord(path, header, realDisk()), { code: 'format.newer' });
 });

@@ -1,11 +1,13 @@
 // After a compaction, two commands of etcdkit and their printed steps bring objects back into a real kube-apiserver.
 // @needs etcd
 import assert from 'node:assert/strict';
+import { copyFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { scratch } from '../support/scratch.ts';
 import { ControlPlane, skipWithoutKubernetes as skip } from './control-plane.ts';
 import {
+  ask,
   compactPhysically,
   endpointStatus,
   type EtcdServer,
@@ -112,4 +114,34 @@ describe('the way back from an older backup', { skip }, () => {
     assert.match(await run(`kubectl get crd gadgets.example.com -o 'jsonpath={.spec}'`), /color/);
     await run('helm upgrade release chart -n shop --reuse-values --set replicaCount=2');
   });
+});
+
+test('after a range deletion, a Service has its old address, and an old token works', { skip }, async (t) => {
+  const home = scratch(t);
+  const etcd = await startAlone('3.6', { dataDir: join(home, 'etcd') });
+  t.after(() => etcd.kill());
+  {
+    using plane = await ControlPlane.start(home, [etcd.endpoint]);
+    await succeeded(
+      plane.shell(`kubectl create service clusterip kube-dns -n kube-system --clusterip 10.96.0.10 --tcp 53
+        kubectl create serviceaccount coredns -n kube-system
+        kubectl create token coredns -n kube-system > token`),
+    );
+    await ask(etcd, ['del', '/registry/serviceaccounts', '--from-key']);
+    const shell = (script: string) =>
+      succeeded(plane.shell(`export ETCDCTL_ENDPOINTS=${etcd.endpoint}\n${script}`));
+    const commands = (await shell('etcdkit k8s deleted etcd')).stdout.match(/^ {2}etcdkit .*/gm)!;
+    assert.equal(commands.length, 1);
+    await shell(commands[0]);
+    copyFileSync(join(home, 'key.pem'), join(home, 'old-key.pem'));
+  }
+  using restarted = await ControlPlane.start(home, [etcd.endpoint], {
+    'service-account-key-file': 'old-key.pem',
+  });
+  const { stdout } = await succeeded(
+    restarted.shell(`kubectl create service clusterip later --tcp 80
+      kubectl get svc kube-dns -n kube-system -o 'jsonpath={.spec.clusterIP}'
+      kubectl --token "$(cat token)" auth whoami`),
+  );
+  assert.match(stdout, /10\.96\.0\.10[^]*system:serviceaccount:kube-system:coredns/);
 });

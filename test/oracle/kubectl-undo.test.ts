@@ -263,6 +263,35 @@ describe('undoing a change', { skip }, () => {
     await assertUpgrades('edited');
   });
 
+  test('the steps of k8s extract leave the managers of an object that still exists', async () => {
+    await install('existing');
+    await run('kubectl create configmap lost -n existing --from-literal a=1');
+    await snapshotSave(etcd, join(home, 'existing.db'));
+    await run(`kubectl delete cm lost -n existing
+      kubectl label deploy/api -n existing later=yes --field-manager later
+      kubectl scale deploy/api -n existing --replicas 9`);
+    const showManagers = (): Promise<string> =>
+      show(
+        'deploy/api pvc/data -n existing',
+        '{.items[*].metadata.managedFields[?(@.manager!="kube-controller-manager")]}',
+      );
+    const managers = await showManagers();
+    const steps = listSteps(
+      await run('etcdkit k8s extract existing.db -n existing --apply-ready -o existing'),
+    );
+    for (const _ of ['first', 'repeated']) {
+      // The apply of the Deployment conflicts with the scale.
+      await run(`set +e\n${steps}`);
+      assert.equal(await showManagers(), managers);
+      assert.equal(
+        await show('cm/lost -n existing', '{.metadata.managedFields[*].manager}'),
+        'kubectl-create',
+      );
+    }
+    await run('kubectl scale deploy/api -n existing --replicas 7');
+    await assertUpgrades('existing');
+  });
+
   test('Helm upgrades a release after the apply', async () => {
     await install('applied');
     await snapshotSave(etcd, join(home, 'applied.db'));

@@ -21,6 +21,8 @@ export const SECTIONS = {
   checkUpgrade: ['docs/guides/upgrade.md', 'Check'],
   kubectlOnBackup: ['docs/guides/inspect.md', 'Use kubectl on a backup'],
   compactedPoint: ['docs/guides/inspect.md', 'Read a point that is compacted'],
+  rollBackPrefix: ['docs/guides/prefixes.md', 'Roll back a prefix'],
+  copyPrefix: ['docs/guides/prefixes.md', 'Copy a prefix'],
   serveBackup: ['docs/guides/serve.md', 'Serve a backup'],
   serveDirectory: ['docs/guides/serve.md', 'Serve a data directory'],
   allMembersGone: ['docs/guides/runbooks/all-members-gone.md', 'With Docker'],

@@ -1,5 +1,6 @@
 /** The options of `edit` that name changes, and their parser. */
 import { UsageError } from '../../errors.ts';
+import { contradiction } from '../../ui/flags.ts';
 import type { EditChanges } from './changes.ts';
 
 /** The changes of an edit. At least one is required. */
@@ -10,6 +11,8 @@ export interface ChangeOptions {
   delete?: readonly string[] | undefined;
   /** Prefixes whose keys are deleted. */
   deletePrefix?: readonly string[] | undefined;
+  /** Writes only the live keys with this prefix and their leases, without history, users and members. */
+  keepPrefix?: string | undefined;
   /** Clears all alarms. */
   disarm?: boolean | undefined;
   /** Leases to revoke with their keys: ids in hex, or `expired`. */
@@ -25,11 +28,17 @@ export interface ChangeOptions {
 /** Returns the changes, and asks for the password last. Throws `usage` for an invalid value, or if there is no change. */
 export async function readChanges(options: ChangeOptions): Promise<EditChanges> {
   const { compact, delete: keys = [], deletePrefix = [], revokeLease = [], disarm = false, auth } = options;
-  const lists = { delete: keys, 'delete-prefix': deletePrefix, 'revoke-lease': revokeLease };
+  const { keepPrefix } = options;
+  const lists = {
+    delete: keys,
+    'delete-prefix': deletePrefix,
+    'keep-prefix': keepPrefix === undefined ? [] : [keepPrefix],
+    'revoke-lease': revokeLease,
+  };
   const values = [compact, disarm, auth, options.password, ...Object.values(lists).flat()];
   if (values.every((value) => value === undefined || value === false))
     throw new UsageError('usage.arguments', 'no change was named', {
-      hint: 'pass one of --compact, --delete, --delete-prefix, --disarm, --revoke-lease, --auth, --password',
+      hint: 'pass one of --compact, --delete, --delete-prefix, --keep-prefix, --disarm, --revoke-lease, --auth, --password',
     });
   // An unset shell variable must not select all keys, or pass as an edit without a change.
   for (const [name, list] of Object.entries(lists)) {
@@ -38,7 +47,12 @@ export async function readChanges(options: ChangeOptions): Promise<EditChanges> 
     if (list.some((value) => value.includes('\ufffd')))
       throw new UsageError('usage', `--${name} needs a value in UTF-8`);
   }
+  // A part has neither history nor alarms nor users.
+  const [moot] =
+    Object.entries({ compact, disarm, auth, password: options.password }).find(([, value]) => value) ?? [];
+  if (keepPrefix !== undefined && moot !== undefined) throw contradiction('keep-prefix', moot);
   return {
+    keepPrefix,
     compact: readCompaction(compact),
     revokeLeases: revokeLease.flatMap((text) => text.split(',')).map(readLease),
     deleteKeys: keys.map((key) => Buffer.from(key)),

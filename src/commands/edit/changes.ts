@@ -23,6 +23,8 @@ export interface EditChanges {
   disarm?: boolean;
   disableAuth?: boolean;
   password?: { user: string; password: string } | undefined;
+  /** Selects the rows of the result, after the other changes. `part.ts` does that. */
+  keepPrefix?: string | undefined;
 }
 
 export interface EditedState {

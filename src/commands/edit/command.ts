@@ -30,6 +30,10 @@ const FLAGS = {
     isVerbatim: true,
     text: 'Delete all keys with this prefix; may be repeated',
   },
+  'keep-prefix': {
+    kind: 'text',
+    text: 'Write only the keys with this prefix and their leases, for kv restore',
+  },
   disarm: { kind: 'boolean', text: 'Clear all alarms, such as NOSPACE' },
   'revoke-lease': {
     kind: 'list',
@@ -52,6 +56,7 @@ export const editCommand = defineOperation({
   detail: [
     'Writes a backup of the input with the changes, and verifies it. The input is a backup or a stopped member, whose whole WAL is applied first. It is never changed.',
     'The result starts a new history: stop all members, edit the newest (etcdkit compare finds it), and restore all from the result.',
+    '--keep-prefix writes a part, which has no history, no users and no members. It never stands for a folder of backups, and restore takes it only with --accept-loss.',
     'A lease has expired if its TTL is shorter than the time since the last write to the input. The time of a backup is found as for verify --max-age, so a copy keeps it.',
   ],
   operands: { usage: '<file|dir>', min: 0, max: 1, flags: ['data-dir'], upstream: 'own' },
@@ -60,6 +65,7 @@ export const editCommand = defineOperation({
     ['edit /var/lib/etcd -o edited.db --compact --disarm', 'free space after NOSPACE'],
     ['edit backup.db --delete-prefix /registry/events/ --compact --dry-run', 'show the size without events'],
     ['edit backup.db -o edited.db --delete /registry/secrets/shop/db', 'delete one key'],
+    ['edit backup.db -o app.db --keep-prefix app/', 'export one prefix'],
     ['edit /var/lib/etcd -o edited.db --password root', 'set a new root password'],
     ['edit backup.db -o open.db --auth disable', 'write a backup without authentication'],
   ],

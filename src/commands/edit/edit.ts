@@ -9,7 +9,7 @@ import { join } from 'node:path';
 import type { Source } from '../../base/fs/source.ts';
 import { sh, type ShellText } from '../../base/text/shell.ts';
 import { Pacer } from '../../base/work/pacer.ts';
-import { recoverCommand, restoreCommand } from '../../check/advice.ts';
+import { recoverCommand, restoreCommand, restorePartCommand } from '../../check/advice.ts';
 import { findBackupTimeMs, findDataTimeMs } from '../../backups/age.ts';
 import { HistoryCheck } from '../../check/history.ts';
 import { readKubeNeeds } from '../../check/kube-needs.ts';
@@ -62,6 +62,7 @@ import { buildMemberState } from '../../datadir/member-state.ts';
 import { readUsableSnaps } from '../../datadir/snap-reader.ts';
 import { type ChangeOptions, readChanges } from './change-options.ts';
 import { type EditChanges, makeChanges } from './changes.ts';
+import { selectPart } from './part.ts';
 
 /** The options of `edit`. */
 export interface EditOptions extends RunOptions, ChangeOptions {
@@ -110,7 +111,9 @@ export interface EditResult extends Warned {
   sizeBytes: number;
   /** Hash of the keys, as `hashkv` computes it. */
   hashKv: number;
-  /** The command that restores all members from the result. Empty for a dry run. */
+  /** Set if the result is a part, which has only the keys with this prefix. */
+  prefix: string | null;
+  /** The command that restores all members from the result, or the keys of a part. Empty for a dry run. */
   next: ShellText[];
   /** Duration of the work. */
   tookMs: number;
@@ -172,13 +175,13 @@ export async function editDatabase(
     );
     assertOriginKnown(path, schemaOfView(original.rows, original.source.name));
   }
-  const changed = await change(original, options.changes, {
+  const { rows, ...changed } = await change(original, options.changes, {
     ageSeconds: options.changes.revokeLeases?.includes('expired') ? await readAge(original) : undefined,
     pacer,
   });
 
   const sizeBeforeBytes = original.source.size;
-  const source = viewSource(original.rows, sizeBeforeBytes);
+  const source = viewSource(rows, sizeBeforeBytes);
   const isWritten = file !== undefined && !dryRun;
   const { sizeBytes, hash } = isWritten
     ? await file.write(async (staged) => {
@@ -192,17 +195,24 @@ export async function editDatabase(
         original.assertUnchanged();
         return { sizeBytes: written.sizeBytes, hash: hashed.hash };
       })
-    : await measure(original, pacer);
-  const next = isWritten
-    ? [restoreCommand(detectOutputForm(output!) === 'stdout' ? 'FILE' : output!, isMember ? [path] : [])]
-    : [];
+    : await measure(rows, original, pacer);
+  const next = isWritten ? planNext(output!, changed.prefix, isMember ? [path] : []) : [];
   const tookMs = Math.round(performance.now() - began);
   return { path, output, dryRun, ...changed, sizeBeforeBytes, sizeBytes, hashKv: hash, next, tookMs };
 }
 
+function planNext(output: string, prefix: string | null, oldDirs: string[]): ShellText[] {
+  const name = detectOutputForm(output) === 'stdout' ? 'FILE' : output;
+  return [prefix === null ? restoreCommand(name, oldDirs) : restorePartCommand(name, prefix)];
+}
+
 /** Returns the size and the hash that the result would have. */
-async function measure(original: Original, pacer: Pacer): Promise<{ sizeBytes: number; hash: number }> {
-  const { rows, source } = original;
+async function measure(
+  rows: Overlay,
+  original: Original,
+  pacer: Pacer,
+): Promise<{ sizeBytes: number; hash: number }> {
+  const { source } = original;
   const { sizeBytes } = await rewrite(viewSource(rows, source.size), undefined, BOLT_DRY_RUN, pacer);
   const leaves = new GatheredLeaves(rows, { name: 'the edited database', buckets: BUCKETS });
   const { hash } = await hashKv(leaves, { revision: 0, pacer });
@@ -352,19 +362,26 @@ async function readAge(original: Original): Promise<number | undefined> {
 
 /** Makes the changes in memory, and adds the origin record. */
 async function change(
-  { rows, source, losses, notes, warnings }: Original,
+  { rows: whole, source, losses, notes, warnings }: Original,
   wanted: EditChanges,
   { ageSeconds, pacer }: { ageSeconds: number | undefined; pacer: Pacer },
 ): Promise<
   Pick<
     EditResult,
-    'changes' | 'deletedKeys' | 'deletedCount' | 'notes' | 'warnings' | 'consistentIndex' | 'revision'
-  >
+    | 'changes'
+    | 'deletedKeys'
+    | 'deletedCount'
+    | 'notes'
+    | 'warnings'
+    | 'consistentIndex'
+    | 'revision'
+    | 'prefix'
+  > & { rows: Overlay }
 > {
-  const schema = schemaOfView(rows, source.name);
-  const keys = await MvccStore.open(rows, pacer);
+  const schema = schemaOfView(whole, source.name);
+  const keys = await MvccStore.open(whole, pacer);
   keys.pending?.finish();
-  const applier = new Applier(rows, keys, { hasTerm: schema.term !== undefined });
+  const applier = new Applier(whole, keys, { hasTerm: schema.term !== undefined });
   const revisionBefore = keys.revision;
   const deletedKeys: string[] = [];
   let deletedCount = 0;
@@ -372,24 +389,32 @@ async function change(
     deletedCount += deletions.length;
     deletedKeys.push(...deletions.slice(0, DELETED_KEYS_SHOWN - deletedKeys.length).map(({ key }) => key));
   };
-  const changes = makeChanges(wanted, { applier, rows, ageSeconds });
+  const changes = makeChanges(wanted, { applier, rows: whole, ageSeconds });
+  const part =
+    wanted.keepPrefix === undefined ? undefined : selectPart(wanted.keepPrefix, { rows: whole, keys });
+  const rows = part?.rows ?? whole;
 
   const { revision } = keys;
   const earlier = originOf(schema, revisionBefore);
-  const origin = encodeOrigin(
-    {
-      command: 'edit',
-      changes: [...(earlier?.changes ?? []), ...losses, ...changes],
-      isLossy: earlier?.isLossy || losses.length > 0,
-      doubt: earlier?.doubt,
-    },
-    { ...schema, revision },
-  );
+  // Both prefixes begin a kept key, so the longer one lies within the other.
+  const [prefix] = [wanted.keepPrefix, earlier?.prefix].sort((a, b) => b!.length - a!.length);
+  const facts = {
+    command: 'edit',
+    // The other sentences can name keys from outside the part.
+    changes: part ? [part.line] : [...(earlier?.changes ?? []), ...losses, ...changes],
+    isLossy: earlier?.isLossy || losses.length > 0,
+    doubt: part && earlier?.doubt !== undefined ? 'its source was in doubt' : earlier?.doubt,
+    prefix,
+  };
+  const result = schemaOfView(rows, source.name);
+  const origin = encodeOrigin(facts, { ...schema, members: result.members, revision });
   rows.put('meta', Buffer.from(ORIGIN_KEY), origin);
-  const keepsDeleted = revision > Math.max(revisionBefore, keys.compactRevision);
-  const alarms = [...new Set(schemaOfView(rows, source.name).alarms.map(({ alarm }) => alarmName(alarm)))];
+  const keepsDeleted = !part && revision > Math.max(revisionBefore, keys.compactRevision);
+  const alarms = [...new Set(result.alarms.map(({ alarm }) => alarmName(alarm)))];
   return {
-    changes,
+    rows,
+    prefix: prefix ?? null,
+    changes: part ? [...changes, part.line] : changes,
     deletedKeys: deletedKeys.map((key) => ({
       key: keyText(key),
       keyBase64: Buffer.from(key, 'latin1').toString('base64'),

@@ -4,6 +4,9 @@ import { humanizeBytes } from '../../base/text/humanize.ts';
 import { dataLine, labeledLine, labeledLines, stepLines } from '../../ui/print/text.ts';
 import type { EditResult } from './edit.ts';
 
+const WHOLE_STEP = 'The result starts a new history. Stop all members, and restore them';
+const PART_STEP = 'To preview the restore of these keys into a running cluster';
+
 export function editText(result: EditResult): string {
   const { path, output, deletedKeys, consistentIndex, revision, hashKv } = result;
   const [next] = result.next;
@@ -17,8 +20,6 @@ export function editText(result: EditResult): string {
     labeledLine('result', `entry ${consistentIndex}, revision ${revision}, hashKV ${hashKv}`) +
     labeledLines('note', result.notes) +
     labeledLines('warning', result.warnings) +
-    (next === undefined
-      ? ''
-      : stepLines('The result starts a new history. Stop all members, and restore them', next))
+    (next === undefined ? '' : stepLines(result.prefix === null ? WHOLE_STEP : PART_STEP, next))
   );
 }

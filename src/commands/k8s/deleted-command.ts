@@ -32,6 +32,7 @@ export const k8sDeletedCommand = defineOperation({
     'With a backup or a folder of backups, and then the directory of a member, lists the deletions since the backup. The member may be running. Its WAL has the time of each deletion, and the last version of each object. Deletions of generated objects alone are listed only if their kind is named.',
     "If no WAL reaches back to the older input, lists what the newer one lacks, without times. What is left of the WAL still supplies the last versions. If nothing shows that the backup is of the member's history, the exit code is 3. The newer input is the same as --missing-from.",
     'With one input, lists the deletions since its last compaction, with their times. The API server compacts every five minutes. A time with ~ is that of a write nearby.',
+    'For a range that a client has deleted in etcd itself, the command is kv restore, which keeps the uids and addresses.',
     `${SELECTION_HELP} Events and leases are listed only if they are named.`,
   ],
   operands: { usage: '[older] <file|dir> [kind] [name]', min: 1, max: 4, upstream: 'own' },

@@ -120,9 +120,30 @@ export function compactionLines({ compactRevision, oldestAt, next }: K8sDeletedR
   return stepLines(text, next[0]);
 }
 
+/** Returns the incidents with objects that only manifests bring back. */
+function listExtractable({ incidents, rangeDeletions }: K8sDeletedResult): Incident[] {
+  const revisions = new Set<number | null>(rangeDeletions.map(({ revision }) => revision));
+  const needsManifest = ({ generated, existsAgain, endRevision }: DeletedObject): boolean =>
+    !generated && !existsAgain && !revisions.has(endRevision);
+  const isCovered = ({ objects }: Incident): boolean => revisions.size > 0 && !objects.some(needsManifest);
+  return incidents.filter((incident) => incident.command !== null && !isCovered(incident));
+}
+
+function rangeLines({ rangeDeletions }: K8sDeletedResult): string[] {
+  const steps = rangeDeletions.map(({ revision, keyCount, command }) =>
+    stepLines(
+      `Revision ${revision} deleted ${keyCount} keys in etcd itself. To write them back with their uids and addresses`,
+      command,
+    ),
+  );
+  const restart =
+    'Then restart each kube-apiserver, which reads the ranges of addresses and ports at its start';
+  return steps.length > 0 ? [...steps, stepLines(restart)] : [];
+}
+
 /** Returns the incidents whose command is printed, in the order in which to run them. */
 function selectShown(report: K8sDeletedResult, isVerbose: boolean): Incident[] {
-  const restorable = report.incidents.filter(({ command }) => command !== null);
+  const restorable = listExtractable(report);
   // Objects can be applied only after their namespace and their definition.
   const namespaces = restorable.filter(({ wholeNamespace }) => wholeNamespace);
   const clusterWide = restorable.filter(({ namespace }) => namespace === null);
@@ -177,7 +198,7 @@ function describeIncident(
 function commandLines(report: K8sDeletedResult, isVerbose: boolean): string {
   const { incidents, live } = report;
   const shown = selectShown(report, isVerbose);
-  const lines: string[] = [];
+  const lines = rangeLines(report);
   const lacksKeys = ({ objects, command }: Incident): boolean =>
     objects.some(({ encrypted }) => encrypted) && !command!.includes(flagText('encryption-config'));
   if (shown.some(lacksKeys))
@@ -201,12 +222,12 @@ function commandLines(report: K8sDeletedResult, isVerbose: boolean): string {
   for (const incident of recreated)
     if (isVerbose || hasContainer(incident) || incident === recreated.at(-1))
       lines.push(stepLines(comparison, incident.earlierCommand!));
-  const hiddenCount = incidents.filter(({ command }) => command !== null).length - shown.length;
+  const hiddenCount = listExtractable(report).length - shown.length;
   if (hiddenCount > 0)
     lines.push(
       stepLines(`${flagText('verbose')} prints the commands for ${plural(hiddenCount, 'earlier incident')}`),
     );
-  if (live && shown.length > 0)
+  if (live && shown.length + report.rangeDeletions.length > 0)
     lines.push(stepLines('Run that now: the next compaction drops these revisions'));
   return lines.join('');
 }

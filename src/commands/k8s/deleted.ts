@@ -24,6 +24,7 @@ import {
 } from './incidents.ts';
 import { readObjects } from './input.ts';
 import { type Comparison, type MissingOptions, readCompared } from './missing-keys.ts';
+import type { RangeDeletion } from './range-deletions.ts';
 import { decodingFlags, formatFlags, Selection, type SelectionOptions } from './selection.ts';
 
 /** The options of `k8sDeleted`. */
@@ -46,6 +47,8 @@ export interface K8sDeletedResult extends Warned {
   sinceAt: string | null;
   /** The incidents, oldest first. */
   incidents: Incident[];
+  /** The deletions in etcd itself, newest first. Their commands replace those of the incidents. Needs the history. */
+  rangeDeletions: RangeDeletion[];
   /** Revision of the last compaction. Earlier deletions have left no record. */
   compactRevision: number | null;
   /** Time of the first dated write after the compaction. */
@@ -80,7 +83,9 @@ export async function k8sDeleted(
     };
     return await read({ objects, selection, encryptionConfig }, source);
   };
-  const fromHistory: Reader = (query, source) => readHistory(query, source, { ...options, sinceMs });
+  const hasEndpoints = Boolean(context.environment['ETCDCTL_ENDPOINTS']);
+  const fromHistory: Reader = (query, source) =>
+    readHistory(query, source, { ...options, sinceMs, hasEndpoints });
   const point = sinceMs === undefined ? undefined : { timeMs: sinceMs };
   const opening = { ...options, backups: path, history: { since: point } };
   if (missingFrom === undefined) {
@@ -148,6 +153,7 @@ async function readComparison(
     laterVersionCount: incidents.flatMap(({ objects }) => objects).filter(isLater).length,
     sinceAt: null,
     incidents,
+    rangeDeletions: [],
     compactRevision: null,
     oldestAt: null,
     newestAt: null,
@@ -160,11 +166,15 @@ async function readComparison(
 async function readHistory(
   query: DeletionQuery,
   source: CommandSource,
-  { sinceMs, ...options }: K8sDeletedOptions & { sinceMs: number | undefined },
+  {
+    sinceMs,
+    hasEndpoints,
+    ...options
+  }: K8sDeletedOptions & { sinceMs: number | undefined; hasEndpoints: boolean },
 ): Promise<K8sDeletedResult> {
   const { objects, selection } = query;
   const { path, compactRevision, isLive, base } = objects.state;
-  const { found, clock } = await listDeleted(query);
+  const { found, clock, ranges } = await listDeleted(query);
   // Without a time, a comparison begins at its backup. Over hours, controllers delete more than people do.
   const after = sinceMs === undefined ? (base?.revision ?? 0) : 0;
   const isListed = (object: DeletedObject): boolean =>
@@ -172,6 +182,7 @@ async function readHistory(
     !(options.missingFrom !== undefined && isRoutine(object, selection));
   const later = found.filter(({ endRevision }) => (endRevision ?? Infinity) > after);
   const incidents = planIncidents(later, source).filter((incident) => incident.objects.some(isListed));
+  const listed = incidents.flatMap((incident) => incident.objects);
   const oldestMs = findTimeAfter(compactRevision, clock);
   const isBeyond = compactRevision > 0 && (sinceMs ?? 0) < (oldestMs ?? Infinity);
   const needsOlder = isBeyond || incidents.some(({ compacted }) => compacted);
@@ -182,6 +193,7 @@ async function readHistory(
     laterVersionCount: 0,
     sinceAt: toTimeText(sinceMs),
     incidents,
+    rangeDeletions: ranges.plan(listed, objects, { ...source, hasEndpoints }),
     compactRevision: compactRevision < 0 ? null : compactRevision,
     oldestAt: toTimeText(oldestMs),
     newestAt: toTimeText(clock.at(-1)?.timeMs),

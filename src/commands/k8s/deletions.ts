@@ -15,6 +15,7 @@ import type { DeletedObject } from './incidents.ts';
 import type { KubeOptions } from './input.ts';
 import type { Comparison } from './missing-keys.ts';
 import type { KubeObjects, StoredObject } from '../../inspect/kube/objects.ts';
+import { RangeDeletions } from './range-deletions.ts';
 import type { Selection } from './selection.ts';
 
 /** The cluster deletes these all the time, so they are listed only by name. */
@@ -37,9 +38,10 @@ interface Candidate {
 export const toTimeText = (timeMs: number | undefined): string | null =>
   timeMs === undefined ? null : formatTime(timeMs);
 
+const isExpiring = (place: RegistryKey): boolean => EXPIRING.includes(qualifiedName(place));
+
 function isWorthListing(place: RegistryKey, selection: Selection): boolean {
-  const resource = qualifiedName(place);
-  return !EXPIRING.includes(resource) || selection.namesResource(resource);
+  return !isExpiring(place) || selection.namesResource(qualifiedName(place));
 }
 
 /** `value` is undefined if a compaction has dropped it. The caller sets the revisions. */
@@ -117,10 +119,11 @@ export async function listMissing(query: DeletionQuery, newer: Comparison): Prom
  */
 export async function listDeleted(
   query: DeletionQuery,
-): Promise<{ found: DeletedObject[]; clock: DatedRevision[] }> {
+): Promise<{ found: DeletedObject[]; clock: DatedRevision[]; ranges: RangeDeletions }> {
   const { objects, selection } = query;
   const { watched, hasLeases } = await findWatchedKeys(query);
   const times = new KubeClock();
+  const ranges = new RangeDeletions();
   const candidates: Candidate[] = [];
   /** The last value of each key that exists. Its revision is set once its deletion has begun. */
   const lives = new Map<string, Candidate>();
@@ -130,6 +133,7 @@ export async function listDeleted(
     const { isTombstone, main } = record;
     const key = latin1(row.value, record.keyStart, record.keyEnd);
     const stored = watched.get(key);
+    if (isTombstone) ranges.add(main, key, { isLasting: stored !== undefined && !isExpiring(stored.place) });
     if (!stored && (isTombstone || (hasLeases && !isLeaseKey(key)))) return;
     const value = isTombstone
       ? undefined
@@ -158,7 +162,7 @@ export async function listDeleted(
     const earlierCount = partitionPoint(clock, ({ revision }) => revision <= object.revision);
     object.deletedAt ??= toTimeText(clock[Math.max(0, earlierCount - 1)]?.timeMs);
   }
-  return { found, clock };
+  return { found, clock, ranges };
 }
 
 /** Returns the objects whose records can show a deletion, by `latin1` key, and whether any lease was renewed. */

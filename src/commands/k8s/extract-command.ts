@@ -10,7 +10,8 @@ import { chooseFormat } from '../../ui/print/printer.ts';
 import { dataLine, hintLines, labeledLine, nextStepLines, stepLines } from '../../ui/print/text.ts';
 import { SHARED_FLAGS } from '../../ui/shared-flags.ts';
 import { describeNothing, describeUnknownFields } from './absent-print.ts';
-import { planApplySteps } from './apply-steps.ts';
+import { AS_EXTRACT, planApplySteps } from './apply-steps.ts';
+import { type Difference, DIFFERENCE_TEXTS } from './differences.ts';
 import type { K8sExtractResult } from './extract.ts';
 import {
   MISSING_FROM_FLAG,
@@ -41,7 +42,7 @@ const FLAGS = {
 const STATUSES = { complete: 'good', partial: 'damage', empty: 'failed' } as const;
 
 /** Server-side apply rejects a duplicate variable or port, and a field that a newer definition has dropped. */
-const REFUSED_FILE_ADVICE = 'If a file is rejected as invalid, use kubectl create --validate=warn -f on it';
+const REFUSED_FILE_ADVICE = `If a file is rejected as invalid, use kubectl create --validate=warn ${AS_EXTRACT} -f on it`;
 
 export const k8sExtractCommand = defineOperation({
   name: 'k8s extract',
@@ -50,7 +51,7 @@ export const k8sExtractCommand = defineOperation({
     SELECTION_HELP,
     'The directory appears only when all its files are written. The CRDs and the retained PersistentVolumes that the objects need go into subfolders. Other cluster-wide objects that refer to them are named.',
     'If --missing-from names the directory of a member, each object has its last version from that WAL, also if it was created after the backup. --rev and --until keep the objects as they were at that point.',
-    'With --apply-ready, manifests keep only the fields needed to create the object, objects that the cluster generates are skipped, and the commands for kubectl are printed. The last one gives the fields back to their managers, such as Helm.',
+    'With --apply-ready, manifests keep only the fields needed to create the object, objects that the cluster generates are skipped, and the commands for kubectl are printed. The last one gives the fields back to their managers, such as Helm. The output names the addresses, tokens, owners and statuses that do not come back.',
     'Exits with 3 if an object cannot be read in full, such as an encrypted Secret without --encryption-config; the other manifests are still written. Exits with 1 if there is nothing to write.',
   ],
   operands: { usage: '<file|dir> [kind] [name]', min: 1, max: 3, upstream: 'own' },
@@ -112,6 +113,7 @@ function extractText(result: K8sExtractResult, { flags }: CommandCall<typeof FLA
   if (definitions.length > 0) text += dataLine('CRD', nameFirst(definitions[0]!, definitions.length));
   if (keptVolumes.length > 0) text += dataLine('PV', nameFirst(keptVolumes[0]!, keptVolumes.length));
   text += referrers.map((referrer, at) => dataLine(at === 0 ? 'related' : '', referrer)).join('');
+  text += differenceLines(result.differences);
   const steps = flags['apply-ready'] ? planApplySteps(result) : [];
   text += steps.map(nextStepLines).join('');
   if (steps.length > 0 && fileCount > result.prerequisiteCount) text += stepLines(REFUSED_FILE_ADVICE);
@@ -124,6 +126,22 @@ function extractText(result: K8sExtractResult, { flags }: CommandCall<typeof FLA
     text +
     stepLines('If the cluster also lacks the related objects, extract them too', result.referrersCommand)
   );
+}
+
+/** Number of objects that are named for each kind of difference. */
+const DIFFERENCES_SHOWN = 3;
+
+function differenceLines(differences: readonly Difference[]): string {
+  let text = '';
+  for (const [part, consequence] of Object.entries(DIFFERENCE_TEXTS)) {
+    const all = differences.filter((difference) => difference.part === part);
+    if (all.length > 0) text += labeledLine(part, `${consequence}:`);
+    for (const { key, before } of all.slice(0, DIFFERENCES_SHOWN))
+      text += dataLine('', `  ${key}${before.length > 0 ? ` had ${before.join(', ')}` : ''}`);
+    if (all.length > DIFFERENCES_SHOWN)
+      text += dataLine('', `  and ${all.length - DIFFERENCES_SHOWN} more, which -w json lists`);
+  }
+  return text;
 }
 
 const nameFirst = (first: string, count: number): string =>

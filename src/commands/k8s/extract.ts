@@ -12,6 +12,7 @@ import { type Deletions, findDeletions } from './absence.ts';
 import { planApplySteps } from './apply-steps.ts';
 import { readCatalog } from './catalog.ts';
 import { type DeletedKey, findDeletedKeys } from './deleted-keys.ts';
+import type { Difference } from './differences.ts';
 import { readObjects } from './input.ts';
 import { type LeftOut, ManifestWriter } from './manifest-writer.ts';
 import { type Comparison, type MissingOptions, readCompared } from './missing-keys.ts';
@@ -57,8 +58,10 @@ export interface K8sExtractResult extends Warned {
   definitions: readonly string[];
   /** Number of manifests in the folders `definitions` and `volumes`. They must be created, and never applied. */
   prerequisiteCount: number;
-  /** Number of patches in the folder `managers`, which put the stored `managedFields` back after the apply. */
+  /** Number of templates in the folder `managers`, whose patches put the stored `managedFields` back after the apply. */
   managersFileCount: number;
+  /** The parts that do not come back if the object is created again. Set only with `applyReady`. */
+  differences: readonly Difference[];
   /** Number of manifests of objects that Helm manages. */
   helmObjectCount: number;
   /** Retained volumes that the extracted claims refer to. */
@@ -140,6 +143,7 @@ async function writeManifests(job: Extraction, context: Context): Promise<K8sExt
     ...manifests,
     laterVersionCount: [...written.keys()].filter((key) => newer?.laterKeys.has(latin1(Buffer.from(key))))
       .length,
+    differences: writer.differences,
     helmObjectCount: writer.helmObjectCount,
     leftOut: [...leftOut.values()],
     unreadable: [...unreadable.values()],

@@ -1,6 +1,6 @@
 /** Prints the result of `k8s get`: tables, one object, a `List`, or the items with their storage metadata. */
 import { UsageError } from '../../errors.ts';
-import type { TableColumn } from '../../format/kube/columns/cells.ts';
+import { AGE_COLUMN, type TableColumn } from '../../format/kube/columns/cells.ts';
 import { chooseColumns } from '../../format/kube/columns/columns.ts';
 import { toIndentedJson } from '../../format/kube/json.ts';
 import { present } from '../../format/kube/members.ts';
@@ -75,10 +75,11 @@ function chooseForm(call: GetCall): Form {
 function printObject(output: 'yaml' | 'json'): Form {
   let only: JsonObject | undefined;
   return {
-    add({ object, encoding, apiVersion, kind, rawFields, text, problem, stored }) {
+    add({ object, encoding, apiVersion, kind, metadata, rawFields, text, problem, stored }) {
       const parts = {
         apiVersion,
         kind,
+        metadata,
         fields: rawFields.length > 0 ? rawFields : null,
         text,
         problem,
@@ -167,9 +168,11 @@ class KindTables implements Form {
   add(item: K8sGetItem): boolean {
     if (this.#table?.resource !== item.resource) this.#table = this.#startTable(item.resource);
     const { list, columns, hasNamespace, namePrefix } = this.#table;
+    const { object, metadata } = item;
     const cells = columns.map(({ name, isName, read }) => {
       const placeholder = isName ? item.name : describeUnreadable(item);
-      const cell = String(item.object ? (read(item.object as JsonObject, this.#nowMs) ?? '') : placeholder);
+      const known = object ?? (metadata && name === AGE_COLUMN.name ? { metadata } : null);
+      const cell = String(known ? (read(known as JsonObject, this.#nowMs) ?? '') : placeholder);
       return { column: name, value: isName ? namePrefix + cell : cell };
     });
     return list.add(hasNamespace ? [{ column: 'namespace', value: item.namespace ?? '' }, ...cells] : cells);

@@ -51,6 +51,8 @@ export interface K8sGetItem {
   encoding: 'protobuf' | 'json' | 'cbor' | 'encrypted' | 'text' | 'binary';
   /** The object as the API server serves it, or null if it is encrypted or does not decode. */
   object: { [field: string]: unknown } | null;
+  /** The metadata of an object whose type is unknown. */
+  metadata: { [field: string]: unknown } | null;
   /** Fields omitted from `object` because this build does not know them. */
   unknownFields: readonly string[];
   /** The reason why the value does not decode. */
@@ -153,6 +155,7 @@ function describeObject(
     sizeBytes: entry.valueSize,
     encoding: value.encoding,
     object: value.object ? servedObject(value.object, { modRevision, showManagedFields }) : null,
+    metadata: value.metadata ?? null,
     unknownFields: value.unknownFields ?? [],
     problem: value.problem ?? null,
     stored: value.stored ?? null,

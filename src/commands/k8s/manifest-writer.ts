@@ -14,6 +14,8 @@ import { applyReady, reasonToLeaveOut } from './apply-ready.ts';
 import { MANAGERS_FOLDER, MANAGERS_SUFFIX, PREREQUISITE_FOLDERS } from './apply-steps.ts';
 import { DEFINITIONS_FOLDER } from './catalog.ts';
 import type { DeletedKey } from './deleted-keys.ts';
+import { type Difference, listDifferences } from './differences.ts';
+import { createExtractTemplate } from './managers-template.ts';
 import { manifestName } from './manifest-name.ts';
 import { NAMESPACES_FOLDER, VOLUMES_FOLDER } from './missing-keys.ts';
 import type { KubeObjects, StoredObject } from '../../inspect/kube/objects.ts';
@@ -57,6 +59,7 @@ export class ManifestWriter {
   readonly unknownFields = new Set<string>();
   readonly definitions: string[] = [];
   readonly keptVolumes = new Set<string>();
+  readonly differences: Difference[] = [];
   prerequisiteCount = 0;
   managersFileCount = 0;
   helmObjectCount = 0;
@@ -127,7 +130,10 @@ export class ManifestWriter {
       name: `${folder ?? '.'}/${manifestName(place)}`,
       content: Buffer.from(toYaml(manifest)),
     });
-    if (this.#options.isApplyReady) this.#writeManagers(servedDefinition(object), place);
+    if (this.#options.isApplyReady) {
+      this.#writeManagers(servedDefinition(object), place);
+      this.differences.push(...listDifferences(object, { key, place }));
+    }
     this.written.set(key, place);
     if (folder !== undefined) this.prerequisiteCount++;
     if (isManagedByHelm(object)) this.helmObjectCount++;
@@ -137,20 +143,19 @@ export class ManifestWriter {
       this.unreadable.set(key, { key, kind: 'unknown-fields', reason: 'written without its unknown fields' });
   }
 
-  /** Writes the patch that puts the stored `managedFields` back. The step that creates a prerequisite always needs one. */
-  #writeManagers({ apiVersion, kind, metadata }: JsonObject, place: RegistryKey): void {
-    const { name, namespace, managedFields } = membersOf(metadata);
+  /** Writes the file with the stored `managedFields`. */
+  #writeManagers({ metadata }: JsonObject, place: RegistryKey): void {
+    const { managedFields } = membersOf(metadata);
     const folder = PREREQUISITE_FOLDERS.get(place.kind);
-    if (folder === undefined && managedFields === undefined) return;
+    const [name, text] =
+      folder === undefined
+        ? [`${MANAGERS_FOLDER}/${manifestName(place)}.tmpl`, createExtractTemplate(managedFields)]
+        : [
+            `${folder}/${manifestName(place)}${MANAGERS_SUFFIX}`,
+            toIndentedJson({ metadata: { managedFields } }),
+          ];
+    this.#unwritten.push({ name, content: Buffer.from(text) });
     if (folder === undefined) this.managersFileCount++;
-    const patch = { apiVersion, kind, metadata: { name, namespace, managedFields } };
-    this.#unwritten.push({
-      name:
-        folder === undefined
-          ? `${MANAGERS_FOLDER}/${manifestName(place, '.json')}`
-          : `${folder}/${manifestName(place)}${MANAGERS_SUFFIX}`,
-      content: Buffer.from(toIndentedJson(patch)),
-    });
   }
 
   #notePrerequisites(place: RegistryKey): void {

@@ -132,7 +132,10 @@ async function compareKeys(
   const volumes: Comparison['volumes'] = new Map();
   for (const stored of newer.live(VOLUMES_FOLDER))
     volumes.set(stored.place.name, newer.decode(stored).object);
-  const isDamaged = newer.state.isPartial || newer.state.firstDamage() !== undefined;
+  const isDamaged =
+    newer.state.isPartial ||
+    newer.state.origin?.prefix !== undefined ||
+    newer.state.firstDamage() !== undefined;
   const laterKeys = new Set(versions.keys().filter((key) => keys.has(key)));
   return { path, revision, isDamaged, keys, laterKeys, volumes };
 }

@@ -6,7 +6,7 @@ import type { RegistryKey } from '../../format/kube/registry.ts';
 import type { JsonObject } from '../../format/proto/json-ids.ts';
 import { isObject } from '../../format/proto/member-json.ts';
 import { applyReady } from './apply-ready.ts';
-import { createManagersTemplate } from './revert-managers.ts';
+import { createRevertTemplate } from './managers-template.ts';
 
 export interface RevertPatches {
   fields: PatchOperation[];
@@ -30,7 +30,7 @@ export function createRevertPatches(
   const owners = selectOwnersOfChanges({ fields: target, managedFields }, after);
   return {
     fields: [sameObject, ...changes],
-    managers: managedFields.length > 0 ? createManagersTemplate(after, owners) : undefined,
+    managers: managedFields.length > 0 ? createRevertTemplate(after, owners) : undefined,
     target,
   };
 }

@@ -14,7 +14,7 @@ import type { KubeOptions } from './input.ts';
 import { manifestName } from './manifest-name.ts';
 import type { LeftOut } from './manifest-writer.ts';
 import { describeChange, type ObjectPair, type ShownOptions } from './object-change.ts';
-import { REVERT_MANAGER } from './revert-managers.ts';
+import { REVERT_MANAGER } from './managers-template.ts';
 import { createRevertPatches } from './revert-patch.ts';
 import { decodingFlags, namespaceFlag } from './selection.ts';
 

@@ -13,15 +13,20 @@ import { dryRunText, type NextRun, outcomeText, previewText } from './print.ts';
 import type { KvRestoreResult } from './types.ts';
 
 const FLAGS = {
+  'range-end': { kind: 'text', position: 2, text: 'End the range before this key' },
   prefix: SHARED_FLAGS.prefix,
+  'to-prefix': { kind: 'text', text: 'Write the keys under this prefix instead' },
+  'delete-extra': {
+    kind: 'boolean',
+    text: 'Also delete the keys under the target prefix that the input lacks',
+  },
   rev: SHARED_FLAGS.rev,
   until: SHARED_FLAGS.until,
   backups: SHARED_FLAGS.backups,
   if: {
     kind: 'choice',
     words: ['absent', 'unchanged', 'any'],
-    default: 'absent',
-    text: 'Write a key only if it is absent, or unchanged since --preview-rev',
+    text: 'Write a key only if it is absent (the default), or unchanged since --preview-rev',
   },
   'preview-rev': {
     kind: 'integer',
@@ -37,7 +42,7 @@ const FLAGS = {
     kind: 'text',
     writes: 'plain',
     default: 'kv-restore.jsonl',
-    text: 'Append the writes and the new leases to this file',
+    text: 'Append the writes, the old values and the new leases to this private file',
   },
   'dry-run': SHARED_FLAGS['dry-run'],
   'wal-dir': SHARED_FLAGS['wal-dir'],
@@ -51,9 +56,10 @@ export const kvRestoreCommand = defineOperation({
   detail: [
     'Prints a preview against the live keys, and then writes in small transactions. By default no existing key is overwritten. The key of a lock or an election, NAME/LEASE-ID, is skipped.',
     '--dry-run prints the command for the real run, with the reviewed revision as its guard. After an interruption, run the same command again.',
+    '--delete-extra makes the prefix equal to that of the input. It implies --if unchanged, and its dry run lists every key to delete. It leaves keys with a lease alone, and refuses an input that may lack keys. Both it and --to-prefix refuse Kubernetes objects.',
     'Finally, it reads every selected key. Exits with 0 only if each is equal, is listed as kept or skipped, or has a later write from a client. Exits with 4 if another client changed a key first, and with 1 if a key is missing for another reason, such as its size.',
   ],
-  operands: { usage: '<file|dir> <key>', min: 2, max: 2, areKeys: true, upstream: 'own' },
+  operands: { usage: '<file|dir> <key> [range_end]', min: 2, max: 3, areKeys: true, upstream: 'own' },
   flags: FLAGS,
   examples: [
     [
@@ -61,6 +67,11 @@ export const kvRestoreCommand = defineOperation({
       'preview the restore of a prefix',
     ],
     ['kv restore backup.db app/ --prefix --endpoints 127.0.0.1:2379', 'bring back the deleted keys'],
+    [
+      'kv restore backup.db app/ --prefix --delete-extra --endpoints etcd:2379 --dry-run',
+      'review a rollback of a prefix',
+    ],
+    ['kv restore backup.db app/ --prefix --to-prefix staging/ --endpoints etcd:2379', 'copy a prefix'],
     [
       'kv restore backup.db mode --rev 1200 --if unchanged --endpoints etcd:2379 --dry-run',
       'review setting a key back to an earlier value',
@@ -92,7 +103,7 @@ export const kvRestoreCommand = defineOperation({
 
 /**
  * Writes keys of a backup to a running cluster. Check `complete` or `missedKeys`, because a key that was not written is
- * not an error. After a dry run, pass on its `previewRev`. Throws `rpc.status`, `kv.preview` and `CorruptError`.
+ * not an error. After a dry run, pass on its `previewRev`. Throws `rpc.status`, `kv.preview`, `kv.incomplete`, `kv.kubernetes` and `CorruptError`.
  */
 export const kvRestore = kvRestoreCommand.call;
 

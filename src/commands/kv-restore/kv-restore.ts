@@ -3,22 +3,18 @@
  * each is written with a guard of its own, which the server checks, so a concurrent writer is not overwritten. A
  * final read of every key decides the result.
  */
+import { fromLatin1, latin1 } from '../../base/bytes/order.ts';
 import { plural } from '../../base/text/humanize.ts';
 import { Pacer } from '../../base/work/pacer.ts';
 import type { Client } from '../../client/client.ts';
-import { grantLease, hasLease, inParts, isEtcdError, isTooLarge, readKeys } from '../../client/kv.ts';
+import { hasLease, readKeys } from '../../client/kv.ts';
 import { lacksLeader } from '../../client/retry.ts';
 import { withClient } from '../../client/with-client.ts';
-import { CorruptError, type Finding, throwDamage, UsageError } from '../../errors.ts';
+import { type Finding, throwDamage, UsageError } from '../../errors.ts';
 import { formatId } from '../../format/ids.ts';
-import { lease as leaseMessage } from '../../format/proto/leasepb.ts';
-import { COMPARE_RESULT, COMPARE_TARGET } from '../../format/proto/rpcpb.ts';
 import { checkSize } from '../../check/database.ts';
 import type { Context } from '../../context.ts';
-import { REPLACED_LEASE_TTL } from '../../recovery/planner/salvage/small-buckets.ts';
 import { readState } from '../../state/state.ts';
-import { leaseKey } from '../../store/apply/leases.ts';
-import type { ScanRange } from '../../store/backend/backend.ts';
 import { KeyDirectory } from '../../store/mvcc/key-directory.ts';
 import { assertOneCluster } from '../../client/one-cluster.ts';
 import { scanOf } from '../../store/mvcc/store.ts';
@@ -27,22 +23,28 @@ import { flagText } from '../../ui/flags.ts';
 import { assertHostFlag, readConnectionOrHost } from '../../host/options.ts';
 import { selectRange } from '../../ui/key-range.ts';
 import { assertPointFor, readUntil } from '../../ui/until.ts';
-import { isAsInSource, isWrite, makePlan, nameKey, type Plan } from './plan.ts';
+import { isAsInSource, isWrite, makePlan, nameKey } from './plan.ts';
 import { RestoreRecord } from './record.ts';
-import { splitIntoBatches, type KeySource, readBatch, type SourceKey } from './source.ts';
+import { listExtraKeys } from './extra-keys.ts';
+import type { Job, Run } from './job.ts';
+import { assertComplete, assertPlainKey, assertPrefixes, assertUndamaged, readGuard } from './refusals.ts';
+import { splitIntoBatches, type KeySource, readBatch } from './source.ts';
 import type { KvRestoreOptions, KvRestoreResult, MissReason } from './types.ts';
 import { listPreviewWarnings } from './print.ts';
+import { deleteExtraKeys, writeAll } from './write.ts';
 
 /**
  * Restores the keys. The caller must check `missedKeys`. Throws `CorruptError` before any write if the file is damaged,
- * `kv.clusters` and `rpc.status`.
+ * `kv.incomplete`, `kv.kubernetes`, `kv.clusters` and `rpc.status`.
  */
 export async function kvRestore(
   path: string,
   key: string,
-  options: KvRestoreOptions,
+  given: KvRestoreOptions,
   context: Context,
 ): Promise<KvRestoreResult> {
+  assertPrefixes(key, given);
+  const options = { ...given, if: readGuard(given) };
   assertHostFlag(options);
   const server = options.host
     ? await readConnectionOrHost(options, context)
@@ -54,7 +56,6 @@ export async function kvRestore(
     );
   const range = scanOf(selectRange(key, options));
   const until = readUntil({ until: options.until?.toString(), rev: options.rev ?? 0 }, context.notice);
-  assertGuard(options);
   const { signal, disk } = context;
   const { walDir, rev: revision } = options;
   // The notes name the WAL entries that were skipped. Damage is rejected below.
@@ -74,55 +75,44 @@ export async function kvRestore(
       using directory = await KeyDirectory.read(state.rows, { disk, pacer, range, report: state.report });
       await state.checkDigest();
       assertUndamaged(state.firstDamage(), path);
+      const source = { state, directory, ...planTarget(key, options) };
+      if (options.deleteExtra) assertComplete(state, key, { isEmpty: directory.live().next().done === true });
+      if (options.deleteExtra) assertPlainKeys('delete-extra', source);
+      else if (options.toPrefix !== undefined) assertPlainKeys('to-prefix', source);
       return await withClient(server, signal, (client) =>
-        run({ path, key, range, state, directory, client, options }, context),
+        run({ ...source, path, range, client, options }, context),
       );
     },
   );
 }
 
-function assertGuard({ if: guard, previewRev, dryRun }: KvRestoreOptions): void {
-  if (guard === 'any' && previewRev !== undefined) {
-    throw new UsageError('usage', '--if any writes without a guard, so it takes no --preview-rev', {
-      hint: 'pass --if unchanged to protect the changes since the preview',
-    });
+/** Returns the prefix that the keys get, and the function that gives it to them. */
+function planTarget(
+  key: string,
+  { prefix, toPrefix }: KvRestoreOptions,
+): Pick<Job, 'targetPrefix' | 'toTarget'> {
+  const targetPrefix = prefix ? (toPrefix ?? key) : undefined;
+  const [from, to] = [key, targetPrefix ?? key].map((text) => latin1(Buffer.from(text))) as [string, string];
+  return { targetPrefix, toTarget: (name) => to + name.slice(from.length) };
+}
+
+/** Throws `kv.kubernetes` if a key is a Kubernetes object in the input, or would be one in the cluster. */
+function assertPlainKeys(
+  flag: 'to-prefix' | 'delete-extra',
+  { state, directory, toTarget }: KeySource,
+): void {
+  for (const entry of directory.live()) {
+    const value = state.readValue(entry);
+    for (const key of new Set([entry.key, toTarget(entry.key)]))
+      assertPlainKey(flag, { key: fromLatin1(key), value });
   }
-  if (guard === 'unchanged' && previewRev === undefined && !dryRun) {
-    throw new UsageError('usage', '--if unchanged needs --preview-rev, the revision of a reviewed preview', {
-      hint: 'add --dry-run, which prints the preview and the complete command',
-    });
-  }
-}
-
-function assertUndamaged(finding: Finding | undefined, path: string): void {
-  if (!finding) return;
-  // A recovery cannot find the changed byte, so this needs the usual advice.
-  if (finding.code === 'backup.digest') throwDamage(finding);
-  throw new CorruptError(finding.code, `${path} is damaged, so keys may be old: ${finding.message}`, {
-    hint: 'write a sound backup with etcdkit recover first, and restore the keys from that',
-  });
-}
-
-interface Job extends KeySource {
-  path: string;
-  key: string;
-  range: ScanRange;
-  client: Client;
-  options: KvRestoreOptions;
-}
-
-/** A job that is being written. */
-interface Run extends Job {
-  plan: Plan;
-  record: RestoreRecord;
-  report: KvRestoreResult;
-  /** Result of the write of each key, by its index. Undefined if the key was not sent or its guard failed. */
-  writes: Array<{ revision: number; lease: bigint } | 'too-large' | undefined>;
 }
 
 async function run(job: Job, context: Context): Promise<KvRestoreResult> {
-  const { state, client, options } = job;
+  const { state, client, options, targetPrefix } = job;
   const { from = Uint8Array.of(0), to = new Uint8Array() } = job.range;
+  // A user may have access only to the target.
+  const firstKey = targetPrefix ? Buffer.from(targetPrefix) : from;
   if (client.endpoints.length > 1)
     await assertOneCluster(client, { code: 'kv.clusters', action: 'cannot write to' });
   let rejectionCount = 0;
@@ -130,17 +120,17 @@ async function run(job: Job, context: Context): Promise<KvRestoreResult> {
     if (lacksLeader(error) && ++rejectionCount === client.endpoints.length)
       context.notice?.(`Waiting for a leader at ${client.endpoints.join(',')}.`, 'routine');
   };
-  const { revision: clusterRevision, clusterId } = await readKeys(client, [from], 0, { onFailure });
+  const { revision: clusterRevision, clusterId } = await readKeys(client, [firstKey], 0, { onFailure });
   const header = {
     clusterId: formatId(clusterId),
     sourceRevision: state.revision,
     range: [from, to].map((key) => Buffer.from(key).toString('base64')).join(' '),
-    guard: options.if ?? 'absent',
+    toPrefix: options.toPrefix,
+    guard: options.if!,
     previewRevision: options.previewRev ?? clusterRevision,
   };
   using record = new RestoreRecord(options.record, header, context.disk);
-  const keyPrefix = options.prefix ? job.key : undefined;
-  const plan = await makePlan(job, client, { ...options, clusterRevision, keyPrefix });
+  const plan = await makePlan(job, client, { ...options, clusterRevision, targetPrefix });
   const preview = { path: job.path, endpoints: [...client.endpoints], ...plan.preview };
   options.onPreview?.(preview);
   const { dryRun = false } = options;
@@ -149,6 +139,7 @@ async function run(job: Job, context: Context): Promise<KvRestoreResult> {
     dryRun,
     complete: false,
     writtenCount: 0,
+    deletedCount: 0,
     revision: null,
     equalCount: 0,
     changedCount: 0,
@@ -166,24 +157,26 @@ async function run(job: Job, context: Context): Promise<KvRestoreResult> {
     });
   }
   const running: Run = { ...job, plan, record, report, writes: plan.actions.map(() => undefined) };
+  if (plan.actions.some(isWrite) || plan.extraKeys.length > 0) record.begin();
   if (plan.actions.some(isWrite)) await writeAll(running, context);
+  // The deletions come last, so that a renamed key is never absent under both names.
+  const deletions = await deleteExtraKeys(running);
   await readBack(running);
+  if (options.deleteExtra) await readBackExtraKeys(running, deletions);
   report.complete = report.missedKeys.length === 0;
   if (report.complete) record.finish();
   else report.warnings.push(`${plural(report.missedKeys.length, 'key')} could not be restored`);
   return report;
 }
 
-async function writeAll(running: Run, { progress }: Context): Promise<void> {
-  const { plan, record } = running;
-  const onProgress = progress?.('restoring keys');
-  record.begin();
-  let doneBytes = 0;
-  for (const batch of splitIntoBatches(running)) {
-    const wanted = batch.filter(({ index }) => isWrite(plan.actions[index]!));
-    if (wanted.length > 0) await inParts(wanted, (part) => writePart(part, running));
-    for (const { value } of wanted) doneBytes += value.length;
-    onProgress?.(doneBytes, plan.sizeBytes);
+/** Lists the target again, and adds each key that the input lacks to the report. */
+async function readBackExtraKeys(running: Run, deletions: ReadonlyMap<string, number>): Promise<void> {
+  const { client, targetPrefix, report } = running;
+  for await (const { key, lease, modRevision } of listExtraKeys(running, client, targetPrefix!)) {
+    const deletedAt = deletions.get(latin1(key));
+    if (deletedAt === undefined && lease !== 0n) continue;
+    if (deletedAt !== undefined && modRevision > deletedAt) report.changedCount++;
+    else report.missedKeys.push({ ...nameKey(key), reason: deletedAt === undefined ? 'conflict' : 'lost' });
   }
 }
 
@@ -219,90 +212,4 @@ async function explainDifference(
   if (write.lease !== 0n && !(await hasLease(client, write.lease))) return 'expired';
   // A deletion has a revision of its own.
   return (await readKeys(client, [key])).revision > write.revision ? 'changed' : 'lost';
-}
-
-/** Writes the keys in one request. Throws if several keys are too large for it, so that the caller can split them. */
-async function writePart(part: readonly SourceKey[], running: Run): Promise<never[]> {
-  try {
-    await putKeys(part, running).catch(async (error: unknown) => {
-      if (!isEtcdError(error, 'lease not found')) throw error;
-      await forgetEndedLeases(part, running);
-      await putKeys(part, running);
-    });
-  } catch (error) {
-    if (part.length > 1 || !isTooLarge(error)) throw error;
-    running.writes[part[0]!.index] = 'too-large';
-  }
-  return [];
-}
-
-/** Forgets the replacement leases that have ended, so that the remaining keys get new ones. */
-async function forgetEndedLeases(part: readonly SourceKey[], { client, record }: Run): Promise<void> {
-  for (const id of new Set(part.map(({ lease }) => lease))) {
-    const replacement = record.leases.get(id);
-    if (replacement !== undefined && !(await hasLease(client, replacement))) record.leases.delete(id);
-  }
-}
-
-/** Sends the keys, and adds those whose guard held to the record and the report. */
-async function putKeys(part: readonly SourceKey[], running: Run): Promise<void> {
-  const { plan, record, report } = running;
-  const puts: GuardedPut[] = [];
-  for (const { index, key, value, lease } of part) {
-    const put = { key, value, lease: await leaseFor(lease, running, record) };
-    puts.push({ put, seenRevision: plan.seenRevisions[index]! });
-  }
-  const { outcomes, revision } = await send(puts, running);
-  const written: Uint8Array[] = [];
-  for (const [i, { index, key }] of part.entries()) {
-    if (!outcomes[i]) continue;
-    running.writes[index] = { revision, lease: puts[i]!.put.lease };
-    written.push(key);
-  }
-  record.addKeys(written, revision);
-  report.writtenCount += written.length;
-  if (written.length > 0) report.revision = revision;
-}
-
-interface GuardedPut {
-  put: { key: Uint8Array; value: Uint8Array; lease: bigint };
-  seenRevision: number;
-}
-
-/** Sends one request. Returns for each key whether its guard held. */
-async function send(
-  puts: readonly GuardedPut[],
-  { client, options }: Job,
-): Promise<{ outcomes: boolean[]; revision: number }> {
-  const isGuarded = options.if !== 'any';
-  if (!isGuarded && puts.length === 1) {
-    // A value that just fitted into the client's put does not fit into a transaction.
-    const { header } = await client.call('Put', puts[0]!.put);
-    return { outcomes: [true], revision: header!.revision };
-  }
-  const txns = puts.map(({ put, seenRevision }) => {
-    const guard = {
-      key: put.key,
-      target: COMPARE_TARGET.mod,
-      result: COMPARE_RESULT.equal,
-      modRevision: BigInt(seenRevision),
-    };
-    return { compare: isGuarded ? [guard] : [], success: [{ requestPut: put }] };
-  });
-  // A single key is not nested, because nesting counts against the server's limit of operations.
-  const isNested = txns.length > 1;
-  const request = isNested ? { success: txns.map((requestTxn) => ({ requestTxn })) } : txns[0]!;
-  const { header, succeeded, responses } = await client.call('Txn', request);
-  const outcomes = isNested ? responses.map(({ responseTxn }) => responseTxn!.succeeded) : [succeeded];
-  return { outcomes, revision: header!.revision };
-}
-
-/** Returns the lease for a restored key. Keys that shared a lease share its replacement. */
-async function leaseFor(id: bigint, { state, client, options }: Job, record: RestoreRecord): Promise<bigint> {
-  if (id === 0n || options.leases !== 'recreate') return 0n;
-  if (!record.leases.has(id)) {
-    const row = state.rows.get('lease', leaseKey(id));
-    record.addLease(id, await grantLease(client, row ? leaseMessage.decode(row).ttl : REPLACED_LEASE_TTL));
-  }
-  return record.leases.get(id)!;
 }

@@ -3,12 +3,18 @@ import { compareBytes, latin1 } from '../../base/bytes/order.ts';
 import type { Client } from '../../client/client.ts';
 import { isEtcdError, prefixRange } from '../../client/kv.ts';
 import { RefusedError, ToolError } from '../../errors.ts';
-import { knownPrefixOf } from '../../format/kube/registry.ts';
 import type { KeyValue } from '../../format/proto/mvccpb.ts';
+import { type ExtraKey, listExtraKeys } from './extra-keys.ts';
+import { assertPlainKey, isKubeObject } from './refusals.ts';
 import { splitIntoBatches, type KeySource, readBatch, type SourceKey } from './source.ts';
 import type { KeyAction, KvRestoreOptions, KvRestorePreview, NamedKey } from './types.ts';
 
 type GuardOptions = Pick<KvRestoreOptions, 'if' | 'previewRev' | 'leases'>;
+
+interface PlanOptions extends GuardOptions, Pick<KvRestoreOptions, 'deleteExtra'> {
+  clusterRevision: number;
+  targetPrefix: string | undefined;
+}
 
 export interface Plan {
   preview: Omit<KvRestorePreview, 'path' | 'endpoints'>;
@@ -16,6 +22,8 @@ export interface Plan {
   actions: KeyAction[];
   /** Mod revision that each key had in the preview. An absent key has 0. */
   seenRevisions: number[];
+  /** The keys to delete. */
+  extraKeys: ExtraKey[];
   /** Total size of the values to write. */
   sizeBytes: number;
 }
@@ -34,23 +42,21 @@ export function nameKey(bytes: Uint8Array): NamedKey {
 }
 
 /** Throws `bolt.not-found` if no key is selected, and `kv.preview` if the reviewed revision cannot be read. */
-export async function makePlan(
-  source: KeySource,
-  client: Client,
-  options: GuardOptions & { clusterRevision: number; keyPrefix: string | undefined },
-): Promise<Plan> {
+export async function makePlan(source: KeySource, client: Client, options: PlanOptions): Promise<Plan> {
   const { path, revision: sourceRevision } = source.state;
-  const { previewRev, clusterRevision } = options;
+  const { previewRev, clusterRevision, targetPrefix, deleteExtra } = options;
   if (previewRev !== undefined && previewRev > clusterRevision) {
     const reason = `the cluster is at revision ${clusterRevision}, before revision ${previewRev} of the preview`;
     throw new RefusedError('kv.preview', `nothing was written: ${reason}`, { hint: REVIEW_AGAIN });
   }
-  const counted = options.keyPrefix === undefined ? undefined : await countKeys(client, options.keyPrefix);
+  const counted =
+    targetPrefix === undefined || deleteExtra ? undefined : await countKeys(client, targetPrefix);
   const preview: Plan['preview'] = {
     sourceRevision,
     clusterRevision,
     createCount: 0,
     overwriteCount: 0,
+    deleteCount: 0,
     keepCount: 0,
     conflictCount: 0,
     sameCount: 0,
@@ -60,7 +66,7 @@ export async function makePlan(
     kubernetesCount: 0,
     previewedKeys: [],
   };
-  const plan: Plan = { preview, actions: [], seenRevisions: [], sizeBytes: 0 };
+  const plan: Plan = { preview, actions: [], seenRevisions: [], extraKeys: [], sizeBytes: 0 };
   for (const batch of splitIntoBatches(source)) {
     const found = await readBatch(client, batch);
     // A deleted key has no mod revision, so only an older state shows that it has changed.
@@ -76,13 +82,35 @@ export async function makePlan(
       if (!isWrite(action)) continue;
       plan.sizeBytes += item.value.length;
       if (item.lease !== 0n) preview.leasedCount++;
-      if (knownPrefixOf(latin1(item.key)) !== undefined) preview.kubernetesCount++;
+      if (isKubeObject(latin1(item.key), item.value)) preview.kubernetesCount++;
     }
   }
+  if (deleteExtra) await planDeletions(plan, listExtraKeys(source, client, targetPrefix!), previewRev);
   if (plan.actions.length > 0) return plan;
   throw new ToolError('bolt.not-found', `${path} has no such key at revision ${sourceRevision}`, {
     hint: 'a prefix needs --prefix, and a key that was deleted by then needs --until before-delete:KEY',
   });
+}
+
+async function planDeletions(
+  { preview, extraKeys }: Plan,
+  found: AsyncIterable<KeyValue>,
+  previewRev = Infinity,
+): Promise<void> {
+  preview.extraCount = 0;
+  for await (const live of found) {
+    assertPlainKey('delete-extra', live);
+    const { key, lease, modRevision } = live;
+    const add = (action: KeyAction): unknown => preview.previewedKeys.push({ ...nameKey(key), action });
+    if (lease !== 0n) {
+      preview.extraCount++;
+      add('leave');
+    } else if (modRevision <= previewRev) {
+      preview.deleteCount++;
+      add('delete');
+      extraKeys.push({ key: Uint8Array.from(key), seenRevision: modRevision });
+    } else if (preview.conflictCount++ < EXAMPLES_MAX) add('conflict');
+  }
 }
 
 /** Counts the live keys with a prefix. Returns undefined if the user may not read all of them. */
@@ -139,7 +167,7 @@ function actionFor(
   source: SourceKey,
   { live, hasExisted }: { live: KeyValue | undefined; hasExisted: boolean },
   { if: guard = 'absent', leases, previewRev = Infinity }: GuardOptions,
-): KeyAction {
+): Exclude<KeyAction, 'delete' | 'leave'> {
   if (isContenderKey(source)) return 'skip';
   if (!live) return hasExisted ? 'conflict' : 'create';
   if (isAsInSource(live, source, { leases })) return 'same';

@@ -40,8 +40,9 @@ export function listPreviewWarnings({
   kubernetesCount,
   previewedKeys,
 }: KvRestorePreview): string[] {
-  const skipped = previewedKeys.filter(({ action }) => action === 'skip');
+  const { skip: skipped = [], leave: left = [] } = Object.groupBy(previewedKeys, ({ action }) => action);
   return [
+    ...left.map((key) => `${showKey(key)} is not deleted, because it has a lease`),
     ...skipped.map((key) => `${showKey(key)} is skipped, because it belongs to a lock or an election`),
     ...(keepCount > 0 ? [`the cluster keeps its own value of ${plural(keepCount, 'key')}`] : []),
     ...(kubernetesCount > 0 ? [describeBypass(kubernetesCount)] : []),
@@ -54,10 +55,14 @@ export function previewText(preview: KvRestorePreview, inputFlags: readonly Shel
   const reasons: Record<KeyAction, string> = {
     create: 'missing from the cluster',
     overwrite: 'with another value in the cluster',
+    delete: 'in the cluster but not in the input',
     keep: `with another value in the cluster; to overwrite that, add ${flagText('if')} unchanged`,
     conflict: 'changed or deleted since the reviewed preview',
     same: 'equal in the cluster',
     skip: 'of a lock or an election, which no client would release',
+    leave: previewedKeys.some(({ action }) => action === 'leave')
+      ? 'not in the input, but with a lease'
+      : 'in the cluster but not in the input',
   };
   const endpoints = preview.endpoints.join(',');
   let text = wrapped(
@@ -66,45 +71,45 @@ export function previewText(preview: KvRestorePreview, inputFlags: readonly Shel
     2,
   );
   for (const [action, reason] of Object.entries(reasons) as Array<[KeyAction, string]>) {
-    const count = preview[`${action}Count`];
+    const count = action === 'leave' ? (preview.extraCount ?? 0) : preview[`${action}Count`];
     if (count > 0) text += line(action, `${plural(count, 'key')}, ${reason}`);
     const shown = previewedKeys.filter((key) => key.action === action);
     text += shown.map(keyLine).join('');
     if (shown.length > 0 && count > shown.length) text += dataLine('', `  and ${count - shown.length} more`);
   }
-  if (preview.extraCount)
-    text += line(
-      'leave',
-      `${plural(preview.extraCount, 'key')} under the prefix, in the cluster but not in the input`,
-    );
   if (leasedCount > 0) text += line('leases', `${plural(leasedCount, 'key')} had a lease`);
   if (kubernetesCount === 0) return text;
   const extract = sh`etcdkit k8s extract ${[argument(path), inputFlags]} KIND -n NAMESPACE --rev ${sourceRevision} --apply-ready -o DIR`;
   return (
     text +
     line('warning', describeBypass(kubernetesCount)) +
-    line('', step('prefer manifests, for kubectl apply', extract))
+    line('', 'that is right if they were deleted in etcd itself; then restart each kube-apiserver') +
+    line('', step('otherwise prefer manifests, for kubectl apply', extract))
   );
 }
 
 export function dryRunText({ next, notes }: NextRun): string {
   const lines = ['nothing was written', ...notes].map((note) => wrapped('', note, 2));
-  return lines.join('') + stepLines('To write these keys', next[0]);
+  return lines.join('') + stepLines('To make these changes', next[0]);
 }
 
 export function outcomeText(result: KvRestoreResult, guard: KvRestoreOptions['if']): string {
   const { writtenCount, revision, equalCount, changedCount, missedKeys: missed, record } = result;
+  const { deletedCount, createCount, overwriteCount, keepCount, conflictCount, sameCount } = result;
+  const judgedCount = equalCount + changedCount + missed.length;
+  // Only a run that deletes judges keys beyond those of the input, and it keeps none.
   const keyCount =
-    result.createCount + result.overwriteCount + result.keepCount + result.conflictCount + result.sameCount;
+    keepCount > 0 ? createCount + overwriteCount + keepCount + conflictCount + sameCount : judgedCount;
+  const deeds = `wrote ${plural(writtenCount, 'key')}${deletedCount > 0 ? ` and deleted ${deletedCount}` : ''}`;
   let text =
-    writtenCount > 0
-      ? `wrote ${plural(writtenCount, 'key')}, up to revision ${revision}; the record is ${escapeControls(String(record))}\n`
-      : 'no key was written\n';
-  const keptCount = keyCount - equalCount - changedCount - missed.length;
+    revision === null
+      ? 'no key was written\n'
+      : `${deeds}, up to revision ${revision}; the record is ${escapeControls(String(record))}\n`;
+  const keptCount = keyCount - judgedCount;
   const parts = [`${equalCount} equal`];
   if (keptCount > 0) parts.push(`${keptCount} kept`);
   if (changedCount > 0) parts.push(`${changedCount} changed by a client after the write`);
-  if (writtenCount > 0 || missed.length > 0)
+  if (revision !== null || missed.length > 0)
     text += line('read back', `${plural(keyCount, 'key')}: ${parts.join(', ')}`);
   for (const [reason, [label, why]] of Object.entries(MISS_REASONS)) {
     const keys = missed.filter((miss) => miss.reason === reason);

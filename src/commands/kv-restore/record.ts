@@ -1,6 +1,6 @@
 /**
- * The record of a `kv restore`: a file of JSON lines that lists the acknowledged writes and the new leases. Each run
- * that writes appends a header. The record never decides whether a key is written. A run takes only the leases from
+ * The record of a `kv restore`: a file of JSON lines that lists the acknowledged writes, the new leases, and each
+ * value before it is deleted or overwritten. Only its owner can read it. Each run that writes appends a header. The record never decides whether a key is written. A run takes only the leases from
  * it, so that keys which shared a lease still do after an interruption.
  */
 import { dirname } from 'node:path';
@@ -9,7 +9,9 @@ import type { Disk } from '../../base/fs/disk.ts';
 import { ioError } from '../../base/fs/io-error.ts';
 import { readResolved } from '../../base/fs/resolution.ts';
 import { RefusedError } from '../../errors.ts';
-import { assertReadableVersion, readMarker } from '../../format/stored-version.ts';
+import type { KeyValue } from '../../format/proto/mvccpb.ts';
+import { assertReadableVersion, parseStored, readMarker } from '../../format/stored-version.ts';
+import { nameKey } from './plan.ts';
 
 /** The first line of a run. */
 export interface RecordHeader {
@@ -17,6 +19,7 @@ export interface RecordHeader {
   /** Revision of the source, and the range of keys in base64. */
   sourceRevision: number;
   range: string;
+  toPrefix?: string | undefined;
   guard: string;
   /** Revision of the cluster at the preview. */
   previewRevision: number;
@@ -25,14 +28,18 @@ export interface RecordHeader {
 /** `key` is for readers, and `keyBase64` is exact. Lease ids are hex. */
 type RecordLine =
   | { key: string; keyBase64: string; revision: number }
+  | { deleted: { key: string; keyBase64: string; revision: number } }
+  | { before: { key: string; keyBase64: string; valueBase64: string; modRevision: number; lease: string } }
   | { lease: string; replacedBy: string }
   | { finished: true };
 
 const FILE_MODE = 0o600;
-const VERSION = 1;
+const VERSION = 2;
 
-const identifyRun = ({ clusterId, sourceRevision, range }: RecordHeader): string =>
-  `${clusterId} ${sourceRevision} ${range}`;
+const identifyRun = ({ clusterId, sourceRevision, range, toPrefix = '' }: RecordHeader): string =>
+  `${clusterId} ${sourceRevision} ${range} ${toPrefix}`;
+
+const hex = (id: bigint): string => BigInt.asUintN(64, id).toString(16);
 
 export class RestoreRecord {
   /** New lease ids by the id in the source. */
@@ -65,7 +72,7 @@ export class RestoreRecord {
   }
 
   begin(): void {
-    this.#append([this.#header]);
+    this.#append([{ version: VERSION, ...this.#header }]);
   }
 
   /** Marks a complete restore, whose leases no later run uses. Does nothing if this run has not begun to write. */
@@ -74,14 +81,28 @@ export class RestoreRecord {
   }
 
   addKeys(keys: readonly Uint8Array[], revision: number): void {
-    const buffers = keys.map((key) => Buffer.from(key));
+    this.#append(keys.map((key) => ({ ...nameKey(key), revision })));
+  }
+
+  addDeleted(keys: readonly Uint8Array[], revision: number): void {
+    this.#append(keys.map((key) => ({ deleted: { ...nameKey(key), revision } })));
+  }
+
+  /** Stores the live values before the request that may replace them, so that an interruption loses none. */
+  addValues(found: readonly KeyValue[]): void {
     this.#append(
-      buffers.map((key) => ({ key: key.toString(), keyBase64: key.toString('base64'), revision })),
+      found.map(({ key, value, modRevision, lease }) => ({
+        before: {
+          ...nameKey(key),
+          valueBase64: Buffer.from(value).toString('base64'),
+          modRevision,
+          lease: hex(lease),
+        },
+      })),
     );
   }
 
   addLease(id: bigint, replacement: bigint): void {
-    const hex = (value: bigint): string => BigInt.asUintN(64, value).toString(16);
     this.#append([{ lease: hex(id), replacedBy: hex(replacement) }]);
   }
 
@@ -110,15 +131,15 @@ export class RestoreRecord {
     }
     this.#size = bytes.lastIndexOf('\n') + 1;
     if (this.#size === 0 && bytes.length > 0) throw this.#foreign();
-    try {
-      return bytes
-        .toString('utf8', 0, this.#size)
-        .split('\n')
-        .slice(0, -1)
-        .map((line) => ({ ...(JSON.parse(line) as object) }));
-    } catch {
-      throw this.#foreign();
+    const lines: object[] = [];
+    for (let start = 0; start < this.#size;) {
+      const end = bytes.indexOf('\n', start) + 1;
+      const line = parseStored(bytes.toString('utf8', start, end));
+      if (typeof line !== 'object' || line === null) throw this.#foreign();
+      if (start === 0 || !('before' in line)) lines.push(line);
+      start = end;
     }
+    return lines;
   }
 
   #foreign(): RefusedError {
@@ -128,11 +149,12 @@ export class RestoreRecord {
     });
   }
 
-  #append(lines: ReadonlyArray<RecordLine | RecordHeader>): void {
+  #append(lines: ReadonlyArray<RecordLine | (RecordHeader & { version: number })>): void {
     const disk = this.#disk;
     if (this.#fd === undefined) {
       this.#fd = isThere(this.#path) ? disk.openForUpdate(this.#path) : disk.create(this.#path, FILE_MODE);
       disk.truncate(this.#fd, this.#size);
+      disk.setMode(this.#fd, FILE_MODE);
       disk.syncDirectory(dirname(this.#path));
     }
     if (lines.length === 0) return;

@@ -8,22 +8,25 @@ import type { KeyDirectory } from '../../store/mvcc/key-directory.ts';
 export interface KeySource {
   state: State;
   directory: KeyDirectory;
+  /** Returns the key in the cluster for a `latin1` key of the input. It keeps their order. */
+  toTarget: (key: string) => string;
 }
 
 export interface SourceKey {
   /** Position among the selected keys. */
   index: number;
+  /** The key in the cluster. */
   key: Uint8Array;
   value: Uint8Array;
   lease: bigint;
 }
 
 /** A quarter of etcd's default `--max-txn-ops`, and a third of its default `--max-request-bytes`. */
-const BATCH_KEYS_MAX = 32;
+export const BATCH_KEYS_MAX = 32;
 const BATCH_BYTES_MAX = 512 << 10;
 
 /** Yields the keys of the source in batches that fit a transaction. */
-export function* splitIntoBatches({ state, directory }: KeySource): Generator<SourceKey[]> {
+export function* splitIntoBatches({ state, directory, toTarget }: KeySource): Generator<SourceKey[]> {
   let batch: SourceKey[] = [];
   let [index, sizeBytes] = [0, 0];
   for (const entry of directory.live()) {
@@ -32,7 +35,7 @@ export function* splitIntoBatches({ state, directory }: KeySource): Generator<So
       yield batch;
       [batch, sizeBytes] = [[], 0];
     }
-    const key = Buffer.from(entry.key, 'latin1');
+    const key = Buffer.from(toTarget(entry.key), 'latin1');
     batch.push({ index: index++, key, value: state.readValue(entry), lease: entry.lease });
     sizeBytes += size;
   }
@@ -42,7 +45,7 @@ export function* splitIntoBatches({ state, directory }: KeySource): Generator<So
 /** Reads the keys from the cluster, by default at the newest revision. An absent key is undefined. */
 export function readBatch(
   client: Client,
-  batch: readonly SourceKey[],
+  batch: ReadonlyArray<Pick<SourceKey, 'key'>>,
   revision = 0,
 ): Promise<Array<KeyValue | undefined>> {
   const keys = batch.map(({ key }) => key);

@@ -7,6 +7,15 @@ import type { RunOptions, Warned } from '../../ui/options.ts';
 export interface KvRestoreOptions extends RunOptions, ConnectionOptions, OptionalHostOptions {
   /** Selects all keys that begin with the key. An empty key then selects all keys. */
   prefix?: boolean | undefined;
+  /** Exclusive end of a range that starts at the key. */
+  rangeEnd?: string | undefined;
+  /** Writes the keys under this prefix, in place of the selected one. It needs `prefix`. */
+  toPrefix?: string | undefined;
+  /**
+   * Also deletes the keys under the target prefix that the input lacks, except those with a lease. It needs `prefix`, and
+   * implies the condition `unchanged`.
+   */
+  deleteExtra?: boolean | undefined;
   /** Revision at which the input is read. Defaults to the latest. */
   rev?: number | undefined;
   /** Point at which the input is read: a revision, a time, `index:N` or `before-delete:KEY`. */
@@ -22,7 +31,7 @@ export interface KvRestoreOptions extends RunOptions, ConnectionOptions, Optiona
   previewRev?: number | undefined;
   /** Treatment of keys that have a lease. Required if any of them is to be written. */
   leases?: 'recreate' | 'drop' | undefined;
-  /** File to which the writes and the new leases are appended. Defaults to `kv-restore.jsonl`. */
+  /** Private file to which the writes, the replaced values and the new leases are appended. Defaults to `kv-restore.jsonl`. */
   record: string;
   /** Compares the keys with the cluster, but writes nothing. */
   dryRun?: boolean | undefined;
@@ -35,8 +44,9 @@ export interface KvRestoreOptions extends RunOptions, ConnectionOptions, Optiona
 /**
  * The action for one key. `same`: the cluster has this value. `keep`: the condition `absent` protects the live key.
  * `conflict`: the key has changed since the reviewed preview. `skip`: the key belongs to a lock or an election.
+ * `delete`: the input lacks the key. `leave`: the input lacks it, but it has a lease.
  */
-export type KeyAction = 'create' | 'overwrite' | 'keep' | 'conflict' | 'same' | 'skip';
+export type KeyAction = 'create' | 'overwrite' | 'keep' | 'conflict' | 'same' | 'skip' | 'delete' | 'leave';
 
 /**
  * The reason why a key does not have its value. `conflict`: another client changed it, and this run did not write it.
@@ -59,7 +69,7 @@ export interface PreviewedKey extends NamedKey {
   action: KeyAction;
 }
 
-/** A key that was not restored. */
+/** A key that was not restored, or not deleted. */
 export interface MissedKey extends NamedKey {
   /** The reason for that. */
   reason: MissReason;
@@ -79,6 +89,8 @@ export interface KvRestorePreview {
   createCount: number;
   /** Number of keys to write that differ in the cluster. */
   overwriteCount: number;
+  /** Number of keys to delete. */
+  deleteCount: number;
   /** Number of keys that differ in the cluster, and stay as they are. */
   keepCount: number;
   /** Number of keys that have changed since the reviewed preview. */
@@ -88,7 +100,7 @@ export interface KvRestorePreview {
   /** Number of keys of locks and elections, which are never written. */
   skipCount: number;
   /**
-   * Number of live keys under the prefix that the input lacks. They are left as they are. Null without `prefix`, or if
+   * Number of live keys under the target prefix that the input lacks, and that are left as they are. Null without `prefix`, or if
    * the user may not read the whole range.
    */
   extraCount: number | null;
@@ -96,7 +108,7 @@ export interface KvRestorePreview {
   leasedCount: number;
   /** Number of keys to write that are Kubernetes objects. */
   kubernetesCount: number;
-  /** Every key that is kept or skipped, and the first ten keys of each other action except `same`. */
+  /** Every key that is kept, skipped, deleted or left, and the first ten keys of each other action except `same`. */
   previewedKeys: PreviewedKey[];
 }
 
@@ -108,13 +120,15 @@ export interface KvRestoreResult extends KvRestorePreview, Warned {
   complete: boolean;
   /** Number of keys that were written. */
   writtenCount: number;
+  /** Number of keys that were deleted. */
+  deletedCount: number;
   /** Revision of the last write. */
   revision: number | null;
-  /** Number of keys that had the value of the input in the final read. */
+  /** Number of keys of the input that had its value in the final read. */
   equalCount: number;
-  /** Number of keys that a client changed or deleted after this run wrote them. */
+  /** Number of keys that a client changed or deleted after this run wrote or deleted them. */
   changedCount: number;
-  /** All other keys, except those that the preview names as kept or skipped. */
+  /** All other keys, except those that the preview names as kept, skipped or left. */
   missedKeys: MissedKey[];
   /** Path of the record. Null after a dry run. */
   record: string | null;

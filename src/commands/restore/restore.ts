@@ -20,7 +20,8 @@ import { describePeers } from '../../datadir/membership.ts';
 import { recognise } from '../../datadir/paths.ts';
 import { BoltView } from '../../store/backend/bolt-view.ts';
 import { openDatabase } from '../../store/database.ts';
-import { assertOriginKnown, originJson } from '../../store/schema/origin.ts';
+import { restorePartStep } from '../../check/advice.ts';
+import { assertOriginKnown, describePart, findPartPrefix, originJson } from '../../store/schema/origin.ts';
 import { assertOutside } from '../../output/path.ts';
 import { describeLosses, describeRecovery, verdictJson } from '../../recovery/recover-summary.ts';
 import { type NewCluster, requestedBump } from './cluster.ts';
@@ -36,7 +37,7 @@ import { readRequest, type RestoreCaller, type RestoreOptions, type RestoreReque
 import type { RestoreResult } from './result.ts';
 import { readFacts, RequiredDigest, type SnapshotFacts } from './write/source.ts';
 import { assertSpace, pickFirstTarget } from '../../output/member-target.ts';
-import { listSteps, renderList } from '../../base/text/step.ts';
+import { listSteps, renderList, step } from '../../base/text/step.ts';
 import { assertPointFor } from '../../ui/until.ts';
 import { rehearsePlan, stageAndCommit } from './write/stage.ts';
 import { summarizeRestore } from './summary.ts';
@@ -73,7 +74,12 @@ async function chooseBackup(path: string, request: RestoreRequest, context: Cont
   const mayBeFolder = isS3Url(path) || isDirectory(path);
   if (!mayBeFolder || request.isCompatible || request.isTrial) return path;
   const { takeNewestBackup } = await import('../../input/newest-backup.ts');
-  return (await takeNewestBackup(path, 'restore', context)) ?? path;
+  const newest = await takeNewestBackup(path, 'restore', context);
+  if (newest === undefined) return path;
+  // Without that option, the restore itself refuses a part.
+  using input = request.acceptLoss ? await openDamagedInput(newest, {}, context) : undefined;
+  if (input) (await import('../../input/parts.ts')).assertNotPart(input);
+  return newest;
 }
 
 async function chooseSources(
@@ -225,6 +231,7 @@ async function restoreBackup(input: OpenedInput, options: RestoreRequest): Promi
       assertNoCorruptAlarm(path, facts);
       assertOriginKnown(path, facts.state);
     }
+    if (!options.acceptLoss) assertWhole(path, facts);
     const source: RestoreSource = {
       path,
       facts,
@@ -261,6 +268,14 @@ async function restoreSource(
       `key ${showBytes(key)} is partly overwritten with zeros; delete it, or take it from an older backup`,
     );
   return report;
+}
+
+function assertWhole(path: string, { state }: SnapshotFacts): void {
+  const prefix = findPartPrefix(state);
+  if (prefix === undefined) return;
+  throw new RefusedError('recover.loss', `${path} ${describePart(prefix)}, and no users`, {
+    hint: [restorePartStep(path, prefix), step('for a cluster with nothing else, pass --accept-loss')],
+  });
 }
 
 function assertNoCorruptAlarm(path: string, { state }: SnapshotFacts): void {

@@ -26,6 +26,8 @@ export interface CheckedBackup {
   /** Revision of a good backup. Undefined if the layer `content` was not checked. */
   revision: number | undefined;
   kubernetes?: KubeNeeds | undefined;
+  /** Whether it has only one prefix, so that it never counts as the newest. */
+  isPart?: boolean;
 }
 
 export interface BackupSummary {
@@ -69,6 +71,7 @@ export function checkedBackup(report: VerifyReport, listed?: ListedBackup): Chec
     identity: stat ? `${stat.dev} ${stat.ino}` : path,
     revision: state === 'good' ? facts.revision : undefined,
     kubernetes: facts.kubernetes,
+    ...(report.origin?.prefix !== undefined && { isPart: true }),
   };
 }
 
@@ -96,7 +99,9 @@ export function summarizeBackups(checked: readonly CheckedBackup[], options: Sum
   const byTime = inOrderOfTime(checked, nowMs).toReversed();
   const isPostdated = ({ modifiedMs = 0 }: CheckedBackup): boolean => modifiedMs > nowMs + CLOCK_SKEW_MS;
   const postdated = byTime.filter(isPostdated);
-  const dated = byTime.filter((backup) => backup.modifiedMs !== undefined && !isPostdated(backup));
+  const dated = byTime.filter(
+    (backup) => backup.modifiedMs !== undefined && !isPostdated(backup) && !backup.isPart,
+  );
   const [newest] = dated;
   const [newestGood, ...older] = dated.filter(({ state }) => state === 'good');
   const comparable = older.filter(

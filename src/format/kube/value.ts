@@ -44,6 +44,8 @@ export interface KubeValue extends KubeHead {
   object?: JsonObject;
   /** Raw protobuf fields. Set instead of `object` for unknown kinds and damaged objects. */
   fields?: RawField[];
+  /** The metadata of an unknown kind. */
+  metadata?: JsonObject;
   /** Fields missing from the tables, such as `v1.PodSpec field 57`. */
   unknownFields?: string[];
   /** Set if `encoding` is `text`. */
@@ -179,6 +181,12 @@ function decodeProtobuf(bytes: Uint8Array, { isWhole, kept }: Depth): KubeValue 
   // Decoding errors are reported only for known kinds, because an unknown kind may have no metadata field.
   if (known && outcome.problem !== undefined) head.problem = outcome.problem;
   if (!isWhole) return head;
-  if (!known || head.problem !== undefined) return { ...readRawFields(envelope.raw), ...head };
+  const hasMetadata = !known && outcome.problem === undefined && head.name !== undefined;
+  if (!known || head.problem !== undefined)
+    return {
+      ...readRawFields(envelope.raw),
+      ...head,
+      ...(hasMetadata && { metadata: membersOf(object['metadata']) }),
+    };
   return { ...head, object, ...(strangers.size > 0 ? { unknownFields: [...strangers] } : {}) };
 }

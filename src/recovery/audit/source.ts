@@ -18,7 +18,7 @@ import { type PlacedState, placeState } from '../evidence/comparison.ts';
 import { writeIn } from '../evidence/shared-history.ts';
 import { BoltView } from '../../store/backend/bolt-view.ts';
 import { emptyDatabase } from '../../store/empty-database.ts';
-import { startsHistory } from '../../store/schema/origin.ts';
+import { describePart, startsHistory } from '../../store/schema/origin.ts';
 import { schemaTraitsOf } from '../../store/schema/state.ts';
 import type { Version } from '../../store/versions.ts';
 import {
@@ -57,6 +57,8 @@ export async function* proveSource(unproven: AuditCase): LossesAndLimits<Proof> 
   // The scan of a restored member has no origin, but a record of a later version is never void.
   const stored = scan?.schema?.storedOrigin;
   if (stored?.isNewer) yield reportLoss('unproven', `${scan!.name} is in doubt: ${stored.doubt}`);
+  const prefix = scan?.origin?.prefix;
+  if (prefix !== undefined) yield reportLoss('unproven', `${scan!.name} ${describePart(prefix)}`);
   if (scan?.origin?.isLossy)
     yield reportLoss(
       'unproven',

@@ -2,6 +2,7 @@
  * The multi-version key store on top of any backend: reads at a revision, changes and compaction. Permissions are not
  * checked here. Source: etcd v3.6 server/storage/mvcc.
  */
+import { latin1 } from '../../base/bytes/order.ts';
 import type { Pacer } from '../../base/work/pacer.ts';
 import type { Meter, Steps } from '../../base/work/steps.ts';
 import { CorruptError, ToolError } from '../../errors.ts';
@@ -132,6 +133,15 @@ export class MvccStore {
   /** Returns the live keys in byte order, without reading their records. */
   heads(range: KeyRange): Head[] {
     return this.#ids(range).map((id) => this.#head(id));
+  }
+
+  /** Returns the `latin1` keys of the rows that hold the live keys. */
+  rowKeys(range: KeyRange): string[] {
+    const keys = this.#keys;
+    return this.#ids(range).map((id) => {
+      keys.seek(id);
+      return latin1(encodeRevision(keys.main, keys.sub));
+    });
   }
 
   /** Returns the keys that are live at a revision, in byte order. Throws `mvcc.compacted` or `mvcc.future`. */

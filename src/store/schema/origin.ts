@@ -4,6 +4,7 @@
  * etcd ignores the row, but `etcdutl snapshot restore` keeps it, and etcd then copies it into every later backup. The
  * record therefore names the state that it describes, and is void in any other state.
  */
+import { showBytes } from '../../base/bytes/order.ts';
 import { plural } from '../../base/text/humanize.ts';
 import { CorruptError, RefusedError } from '../../errors.ts';
 import { formatId } from '../../format/ids.ts';
@@ -24,6 +25,8 @@ export interface Origin {
   doubt?: string;
   /** Set if `--until` has left later writes out on purpose. */
   isEarlier?: true;
+  /** Set in a part, which has only the keys with this prefix. */
+  prefix?: string;
   consistentIndex: number;
   revision: number;
   /** Member ids in hex, sorted. */
@@ -32,7 +35,8 @@ export interface Origin {
   isNewer?: true;
 }
 
-const VERSION = 1;
+/** Only a part has version 2, so that no earlier release takes it for a whole backup. */
+const VERSION = 2;
 
 /** The state that a later version describes is unknown, so it is never void. */
 const NEWER_ORIGIN: Origin = {
@@ -55,12 +59,14 @@ export interface OriginJson {
   lossy: boolean;
   /** Why a write may be absent. */
   doubt: string | null;
+  /** Set if the backup has only the keys with this prefix. */
+  prefix: string | null;
 }
 
 export function originJson(origin: Origin | undefined): OriginJson | null {
   if (!origin) return null;
-  const { command, changes, isLossy = false, doubt = null } = origin;
-  return { command, changes, lossy: isLossy, doubt };
+  const { command, changes, isLossy = false, doubt = null, prefix = null } = origin;
+  return { command, changes, lossy: isLossy, doubt, prefix };
 }
 
 /** The fields of a record that do not identify the state. */
@@ -68,6 +74,7 @@ export type OriginFacts = Pick<Origin, 'command' | 'changes'> & {
   isLossy?: boolean | undefined;
   doubt?: string | undefined;
   isEarlier?: boolean | undefined;
+  prefix?: string | undefined;
 };
 
 /** The fields of a database that identify its state, apart from the revision. */
@@ -85,7 +92,7 @@ const idsOf = ({ members }: Identity): string[] => members.map(({ id }) => forma
 
 /** Returns the record for a backup in the given state. */
 export function encodeOrigin(
-  { command, changes, isLossy, doubt, isEarlier }: OriginFacts,
+  { command, changes, isLossy, doubt, isEarlier, prefix }: OriginFacts,
   state: Identity & { revision: number },
 ): Uint8Array {
   const rest = changes.length - CHANGES_MAX;
@@ -95,6 +102,7 @@ export function encodeOrigin(
     ...(isLossy && { isLossy }),
     ...(doubt !== undefined && { doubt }),
     ...(isEarlier && { isEarlier }),
+    ...(prefix !== undefined && { version: VERSION, prefix }),
     consistentIndex: state.consistentIndex ?? 0,
     revision: state.revision,
     members: idsOf(state),
@@ -110,9 +118,9 @@ export function decodeOrigin(value: Uint8Array): Origin {
   try {
     const origin = JSON.parse(Buffer.from(value).toString()) as Origin;
     if (isLaterVersion(readMarker(origin), VERSION)) return NEWER_ORIGIN;
-    const { command, changes, doubt = '', consistentIndex, revision, members } = origin;
+    const { command, changes, doubt = '', prefix = '', consistentIndex, revision, members } = origin;
     const hasNumbers = [consistentIndex, revision].every(Number.isSafeInteger);
-    if (hasNumbers && [[command, doubt], changes, members].every(isTexts)) return origin;
+    if (hasNumbers && [[command, doubt, prefix], changes, members].every(isTexts)) return origin;
   } catch (error) {
     cause = error;
   }
@@ -154,6 +162,14 @@ export function assertOriginKnown(path: string, { storedOrigin }: { storedOrigin
   });
 }
 
+/** Returns the limit of a part, as the predicate of a sentence. */
+export const describePart = (prefix: string): string =>
+  `has only the keys with the prefix ${showBytes(Buffer.from(prefix))}`;
+
+/** Returns the prefix of a part, or undefined for any other database. */
+export const findPartPrefix = (schema: OriginSchema): string | undefined =>
+  originOf(schema, undefined)?.prefix;
+
 /** Returns whether an operator has changed the state. Any other derived backup only lacks something. */
 export function isEdited(origin: Origin | undefined): boolean {
   return origin?.command === 'edit';
@@ -173,6 +189,7 @@ export function describeOrigin({ command, changes, doubt = null }: Origin | Orig
 export function describeOriginDoubts(origin: Origin | undefined): string[] {
   return [
     ...(origin?.isLossy ? ['the input comes from a partial recovery, so keys may be missing or old'] : []),
+    ...(origin?.prefix === undefined ? [] : [`the input ${describePart(origin.prefix)}`]),
     ...(origin?.doubt === undefined ? [] : [`the input is in doubt: ${origin.doubt}`]),
   ];
 }

@@ -29,6 +29,13 @@ const TESTS = flagEffectTests(
     'dry-run': [`${LINE} --if unchanged`, '--dry-run', /needs --preview-rev/],
     'wal-dir': ['kv restore data key1 --endpoints 127.0.0.1:0', '--wal-dir absent', /absent/],
     prefix: ['kv restore backup.db key --endpoints $PLACE', '--prefix', /^exit 0/, serveEmpty],
+    'to-prefix': [
+      'kv restore backup.db key --prefix --endpoints $PLACE',
+      '--to-prefix copy/',
+      /"copy\/1"/,
+      serveEmpty,
+    ],
+    'delete-extra': [`${LINE} --prefix`, '--delete-extra', /needs --preview-rev/],
     leases: ['kv restore backup.db leased1 --endpoints $PLACE', '--leases drop', /^exit 0/, serveEmpty],
     record: [
       'kv restore backup.db key1 --endpoints $PLACE',

@@ -1,6 +1,6 @@
 /** The promises of `kv restore`: its guards, its final read and its exit codes, against our own server. */
 import assert from 'node:assert/strict';
-import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
 import { Client } from '../../../src/client/client.ts';
@@ -301,7 +301,7 @@ test('counts the live keys under the prefix that the input lacks, and leaves the
   assert.doesNotMatch((await keys.run('--dry-run')).stdout, /leave/);
   await keys.set('new', '3');
   await keys.set('newer', '4');
-  assert.match((await keys.run('--dry-run')).stdout, /leave +2 keys under the prefix/);
+  assert.match((await keys.run('--dry-run')).stdout, /leave +2 keys, in the cluster/);
   assert.equal((await keys.restore()).extraCount, 2);
   assert.deepEqual(await keys.live(), { absent: '1', different: '2', new: '3', newer: '4', same: '1' });
   const options = { endpoints: [endpoint], record: keys.record, dryRun: true };
@@ -437,4 +437,92 @@ test('guards each key of a later batch with its own revision, up to exactly that
   await keys.set('k43', 'later');
   assert.deepEqual(missesOf(await keys.restore({ if: 'unchanged', previewRev })), ['k43 conflict']);
   assert.deepEqual(await keys.live(), { ...pairs, k43: 'later' });
+});
+
+test('makes a prefix equal, deletes only what the review has listed, and records the old values', async () => {
+  const keys = new Keys({ changed: 'backup', missing: 'backup' });
+  const listed = Array.from({ length: 40 }, (_, i) => `extra${i + 10}`);
+  for (const name of ['changed', 'edited', 'raced', ...listed]) await keys.set(name, `live ${name}`);
+  const { id } = await client.call('LeaseGrant', { ttl: 3600n });
+  await client.call('Put', { key: Buffer.from(`${keys.prefix}leased`), lease: id });
+  const review = await keys.run('--delete-extra', '--dry-run');
+  assert.deepEqual(review.stdout.match(/extra\d+/g), listed);
+  assert.match(review.stdout, /leave +1 key, .* lease\n.*\/leased"/);
+  await keys.set('edited', 'later');
+  await keys.set('created', 'later');
+  writeFileSync(keys.record, '', { mode: 0o644 });
+  const result = await keys.restore({
+    deleteExtra: true,
+    previewRev: Number(/--preview-rev (\d+)/.exec(review.stdout)![1]),
+    onPreview: () => ctl('put', `${keys.prefix}raced`, 'later'),
+  });
+  assert.deepEqual(missesOf(result), ['created conflict', 'edited conflict', 'raced conflict']);
+  assert.equal(result.deletedCount, listed.length);
+  const later = { created: 'later', edited: 'later', raced: 'later' };
+  assert.deepEqual(await keys.live(), { changed: 'backup', missing: 'backup', leased: '', ...later });
+  const record = readFileSync(keys.record, 'utf8');
+  for (const name of ['changed', ...listed]) assert.ok(record.includes(btoa(`live ${name}`)), name);
+  assert.equal(statSync(keys.record).mode & 0o777, 0o600);
+});
+
+test('copies a prefix, and leaves the original one alone', async () => {
+  const [keys, target] = [new Keys({ a: '1', b: '2' }), new Keys({})];
+  await keys.set('a', 'live');
+  await target.set('extra', '3');
+  const command = lastLine(
+    (await keys.run('--to-prefix', target.prefix, '--delete-extra', '--dry-run')).stdout,
+  );
+  assert.match(runPrinted(command, folder), /wrote 2 keys and deleted 1/);
+  assert.deepEqual([await keys.live(), await target.live()], [{ a: 'live' }, { a: '1', b: '2' }]);
+});
+
+test('deletes nothing if the input may lack keys', async (t) => {
+  const files = new Folder(t);
+  await client.call('Put', { key: Buffer.from('key-live') });
+  await files.run('edit backup.db --keep-prefix key1 -o part.db');
+  files.write('damaged.db', zeroing(5)(files.read('backup.db')));
+  await files.run('recover damaged.db -o partial.db', 3);
+  const flags = `--prefix --delete-extra --preview-rev ${await new Keys({}).set('a', '1')} --endpoints ${endpoint}`;
+  for (const [operands, exitCode, reason] of [
+    ['part.db key', 4, /nothing was deleted.*only the keys/],
+    ['partial.db key', 4, /nothing was deleted.*partial recovery/],
+    ['backup.db key-', 4, /nothing was deleted.*no key with/],
+    ['damaged.db key', 3, /damaged|SHA-256/],
+    ['backup.db ', 2, /not empty/],
+    ['backup.db key --to-prefix=', 2, /not empty/],
+    ['backup.db key --if any', 2, /cannot be used with --if any/],
+  ] as const)
+    assert.match((await files.runKeeping(`kv restore ${operands} ${flags}`, { exitCode })).stderr, reason);
+  assert.equal((await client.call('Range', { key: Buffer.from('key-live') })).count, 1);
+});
+
+test('neither moves nor deletes Kubernetes objects, under any prefix', async () => {
+  const object = JSON.stringify({
+    apiVersion: 'x/v1',
+    kind: 'X',
+    metadata: { name: 'a', creationTimestamp: '2026' },
+  });
+  for (const value of [object, 'k8s\0', 'k8s:enc:aescbc:v1:key:'])
+    await assert.rejects(new Keys({ a: value }).restore({ toPrefix: 'copy/' }), { code: 'kv.kubernetes' });
+  const keys = new Keys({ plain: '1' });
+  await assert.rejects(keys.restore({ toPrefix: '/registry/x/' }), { code: 'kv.kubernetes' });
+  const previewRev = await keys.set('a', object);
+  await assert.rejects(keys.restore({ deleteExtra: true, previewRev }), { code: 'kv.kubernetes' });
+  assert.deepEqual(await keys.live(), { a: object });
+});
+
+test('restores a range without its end', async () => {
+  const keys = new Keys({ a: '1', b: '2', c: '3' });
+  const range = [`${keys.prefix}b`, `${keys.prefix}c`];
+  await runCommand([
+    'kv',
+    'restore',
+    keys.backup,
+    ...range,
+    '--endpoints',
+    endpoint,
+    '--record',
+    keys.record,
+  ]);
+  assert.deepEqual(await keys.live(), { b: '2' });
 });

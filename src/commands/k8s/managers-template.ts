@@ -1,9 +1,8 @@
 /**
- * Builds the template that gives reverted fields back to their managers, and leaves all other fields with theirs.
+ * Builds the templates that give reverted or restored fields back to their managers, and leave all other fields with theirs.
  *
  * A fixed patch cannot do that: `managedFields` is a list whose order and content may have changed since the backup. So
- * `kubectl get -o go-template-file` turns the live list into a JSON Patch. That patch adds each reverted field to the
- * entry of its old manager, and drops the entry of the revert itself.
+ * `kubectl get -o go-template-file` turns the live list into a JSON Patch.
  */
 import { toPathStep } from '../../format/kube/json-patch.ts';
 import { membersOf, textAt } from '../../format/kube/members.ts';
@@ -12,23 +11,48 @@ import { type JsonObject, type JsonValue, stringifyJson } from '../../format/pro
 /** The field manager under which the first patch sets the fields back. */
 export const REVERT_MANAGER = 'etcdkit-revert';
 
+/** The field manager under which extracted manifests are applied. */
+export const EXTRACT_MANAGER = 'etcdkit-extract';
+
 const LIST = '/metadata/managedFields';
 
-/** `entries` are the old entries of `managedFields`, each with only its reverted fields. */
-export function createManagersTemplate(object: JsonObject, entries: readonly JsonObject[]): string {
+/**
+ * Returns the template for an applied manifest. If the apply has created the object, the patch sets the stored
+ * `managedFields`. Otherwise it only drops the entry of the apply.
+ */
+export function createExtractTemplate(stored: JsonValue | undefined): string {
+  const drop = dropEntry(EXTRACT_MANAGER, { operation: '"{{.operation}}"', apiVersion: '"{{.apiVersion}}"' });
+  const restore = stored === undefined ? drop : `,{"op":"add","path":"${LIST}","value":${toText(stored)}}`;
+  return `[{"op":"test","path":"/metadata/uid","value":"{{.metadata.uid}}"}
+{{range .metadata.managedFields}}{{if eq (or .manager "") ${toLiteral(EXTRACT_MANAGER)}}}
+{{if ${IS_CREATOR}}}
+${restore}
+{{else}}
+${drop}
+{{end}}{{end}}{{end}}]
+`;
+}
+
+/** The API server dates the entry before it creates the object. The entry of an apply that changes nothing has no time. */
+const IS_CREATOR = 'le (or .time "never") $.metadata.creationTimestamp';
+
+/** The API server keeps the later of two entries with one identity. It then drops an entry without fields. */
+const dropEntry = (
+  manager: string,
+  { operation, apiVersion }: { operation: string; apiVersion: string },
+): string =>
+  `,{"op":"add","path":"${LIST}/-","value":{"manager":"${manager}","operation":${operation},"apiVersion":${apiVersion},"fieldsType":"FieldsV1","fieldsV1":{}}}`;
+
+/**
+ * Returns the template for a revert. The patch adds each reverted field to the entry of its old manager, and drops the
+ * entry of the revert. `entries` are the old entries of `managedFields`, each with only its reverted fields.
+ */
+export function createRevertTemplate(object: JsonObject, entries: readonly JsonObject[]): string {
   const uid = toText(textAt(object, 'metadata.uid'));
-  // The API server keeps the later of two entries with one identity. It then drops an entry without fields.
-  const emptied = {
-    manager: REVERT_MANAGER,
-    operation: 'Update',
-    apiVersion: object['apiVersion'],
-    fieldsType: 'FieldsV1',
-    fieldsV1: {},
-  };
   const lines = [
     `[{"op":"test","path":"/metadata/uid","value":${uid}}`,
     ...entries.flatMap(giveBack),
-    `${append(emptied)}]`,
+    `${dropEntry(REVERT_MANAGER, { operation: '"Update"', apiVersion: toText(object['apiVersion']) })}]`,
   ];
   return `${lines.join('\n')}\n`;
 }
