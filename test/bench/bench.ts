@@ -7,6 +7,7 @@
  *                    [--runs N] [--cold]
  *   npm run bench -- --table routine [--only NAME] [--size MB | --file BACKUP] [--baseline CHECKOUT] [--runs N] [--cold]
  *   npm run bench -- --table kubectl [--size MB | --file BACKUP] [--runs N] [--cold]
+ *   npm run bench -- --table follow [--runs N] [--cold]
  *   npm run bench -- --table scale [--only NAME] [--runs N]
  *   npm run bench -- --table disk [--runs N]
  *
@@ -24,6 +25,7 @@ import { freeMemberPorts } from '../oracle/server.ts';
 import { fixture, unpacked } from '../support/fixtures.ts';
 import { projectRoot } from '../support/project.ts';
 import { diskTable } from './disk-table.ts';
+import { followTable } from './follow-table.ts';
 import { type Job, jobs } from './jobs.ts';
 import { kubectlTable, kubernetesBackup } from './kubectl-table.ts';
 import { makeCold, makeWarm, measure, type Measurement, median } from './measure.ts';
@@ -183,6 +185,17 @@ async function runRoutine(): Promise<void> {
   }
 }
 
+async function runFollow(): Promise<void> {
+  const runs = Number(values.runs ?? 3);
+  const scratch = mkdtempSync(join(tmpdir(), 'etcdkit-bench-'));
+  try {
+    const lines = await followTable({ root: projectRoot(), scratch, runs, setCache });
+    say([titleOf('an hour of writes', runs), ...lines].join('\n'));
+  } finally {
+    rmSync(scratch, { recursive: true, force: true });
+  }
+}
+
 function runScale(): void {
   const runs = Number(values.runs ?? 1);
   const scratch = mkdtempSync(join(tmpdir(), 'etcdkit-bench-'));
@@ -209,6 +222,9 @@ if (values.table === 'member') {
 } else if (values.table === 'kubectl') {
   rejectOptions('shape', 'only', 'members', 'baseline');
   await runKubectl();
+} else if (values.table === 'follow') {
+  rejectOptions('shape', 'only', 'size', 'file', 'members', 'baseline');
+  await runFollow();
 } else if (values.table === 'scale') {
   rejectOptions('shape', 'size', 'file', 'members', 'baseline', 'cold');
   runScale();

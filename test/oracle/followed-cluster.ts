@@ -18,7 +18,12 @@ export class FollowJob {
   readonly #metrics: string;
   log = '';
 
-  constructor(t: TestContext, { endpoint, dataDir, name }: EtcdServer, folder: string, ...flags: string[]) {
+  constructor(
+    t: { after(end: () => void): void },
+    { endpoint, dataDir, name }: EtcdServer,
+    folder: string,
+    ...flags: string[]
+  ) {
     this.#metrics = join(scratch(t), 'job.prom');
     const place = [`--endpoints=${endpoint}`, `--data-dir=${dataDir}`, `--source=${name}`];
     const metrics = ['-w', 'prometheus', '-o', this.#metrics];

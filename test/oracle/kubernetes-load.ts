@@ -70,6 +70,8 @@ export interface LoadOptions {
   /** Whether Secrets and ConfigMaps are encrypted. */
   isEncrypted?: boolean | undefined;
   onGrown?: () => Promise<unknown>;
+  /** Is awaited before each batch of writes. */
+  onBatch?: () => Promise<unknown>;
 }
 
 /** Draws the writes. The seed determines them, because none depends on a response. */
@@ -164,6 +166,7 @@ export async function writeAsKubernetes(endpoint: string, options: LoadOptions):
   const mark: StoredKey = { key: Buffer.from('compact_rev_key'), modRevision: 0 };
   let [batchCount, lease] = [0, 0n];
   const writeBatch = async (mix: Mix): Promise<void> => {
+    await options.onBatch?.();
     if (batchCount++ % BATCHES_PER_LEASE === 0)
       await client.call('LeaseGrant', { id: ++lease, ttl: LEASE_TTL }, CALL_OPTIONS);
     await Promise.all(workload.nextBatch(mix).map((write) => send(client, write, lease)));

@@ -35,6 +35,7 @@ export const FOREIGN_FORMS: Readonly<Record<string, string>> = {
 export const OPERAND_OPTIONS: Readonly<Record<string, readonly string[]>> = {
   'backup prune': ['names'],
   'kv get': ['rangeEnd'],
+  'kv restore': ['rangeEnd'],
   'kv ls': ['prefix'],
   'kv events': ['key', 'rangeEnd'],
   'member restore': ['backup'],
