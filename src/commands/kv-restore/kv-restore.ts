@@ -91,9 +91,9 @@ function planTarget(
   key: string,
   { prefix, toPrefix }: KvRestoreOptions,
 ): Pick<Job, 'targetPrefix' | 'toTarget'> {
-  const targetPrefix = prefix ? (toPrefix ?? key) : undefined;
-  const [from, to] = [key, targetPrefix ?? key].map((text) => latin1(Buffer.from(text))) as [string, string];
-  return { targetPrefix, toTarget: (name) => to + name.slice(from.length) };
+  if (toPrefix === undefined) return { targetPrefix: prefix ? key : undefined, toTarget: (name) => name };
+  const head = latin1(Buffer.from(toPrefix));
+  return { targetPrefix: toPrefix, toTarget: (name) => head + name.slice(Buffer.byteLength(key)) };
 }
 
 /** Throws `kv.kubernetes` if a key is a Kubernetes object in the input, or would be one in the cluster. */

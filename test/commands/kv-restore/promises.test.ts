@@ -512,8 +512,8 @@ test('neither moves nor deletes Kubernetes objects, under any prefix', async () 
 });
 
 test('restores a range without its end', async () => {
-  const keys = new Keys({ a: '1', b: '2', c: '3' });
-  const range = [`${keys.prefix}b`, `${keys.prefix}c`];
+  const keys = new Keys({ a: '1', b: '2', c: '3', d: '4' });
+  const range = [`${keys.prefix}b`, `${keys.prefix}d`];
   await runCommand([
     'kv',
     'restore',
@@ -524,5 +524,5 @@ test('restores a range without its end', async () => {
     '--record',
     keys.record,
   ]);
-  assert.deepEqual(await keys.live(), { b: '2' });
+  assert.deepEqual(await keys.live(), { b: '2', c: '3' });
 });
