@@ -12,7 +12,7 @@ import { REPLAY_RULES } from '../store/apply/replay-rules.ts';
 import type { Backend } from '../store/backend/backend.ts';
 import { findRecreatedKeys } from '../store/mvcc/compaction.ts';
 import type { IndexedRecords } from '../store/mvcc/index-records.ts';
-import { MvccStore } from '../store/mvcc/store.ts';
+import { type LiveCounts, MvccStore } from '../store/mvcc/store.ts';
 import { isFutureVersion, knownVersion, TRAITS, type Version } from '../store/versions.ts';
 import type { EffectiveWal, WalEntry } from './effective-wal.ts';
 import { Reapplication } from './reapplication.ts';
@@ -63,6 +63,8 @@ export interface Replay {
   lastIndex: number;
   revisionBefore: number;
   revision: number;
+  /** The live keys at that revision. */
+  live: LiveCounts;
 }
 
 interface ReplayOptions extends ApplierOptions {
@@ -166,7 +168,17 @@ export async function replayEntries(
   }
   if (counts.has('clusterVersionSet')) assertKnownRules(applier);
   const to = applier.consistentIndex;
-  return { from, to, counts, rejected, ambiguous, disputed, revisionBefore, revision: keys.revision };
+  return {
+    from,
+    to,
+    counts,
+    rejected,
+    ambiguous,
+    disputed,
+    revisionBefore,
+    revision: keys.revision,
+    live: keys.countLive(),
+  };
 }
 
 /** Throws `schema.unsupported` if the entries have taken the cluster to a version that is newer than this build. */

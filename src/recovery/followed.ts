@@ -19,13 +19,11 @@ import { plural } from '../base/text/humanize.ts';
 import { argument, sh } from '../base/text/shell.ts';
 import { step } from '../base/text/step.ts';
 import { formatTime } from '../base/text/time.ts';
-import { Pacer } from '../base/work/pacer.ts';
 import type { Context } from '../context.ts';
 import { CorruptError, RefusedError, ToolError } from '../errors.ts';
 import { type OpenedInput, openInput } from '../input/input.ts';
 import { assertChosen, type FolderUse, isRefused } from '../input/newest-backup.ts';
 import { type JoinedPieces, joinPieces } from '../input/pieces.ts';
-import { indexRecords } from '../store/mvcc/index-records.ts';
 import type { Loss } from './evidence/losses.ts';
 import { UndatedError } from './evidence/until.ts';
 import { type OpenedOptions, openRecovery, type Recovery } from './recover-opening.ts';
@@ -236,16 +234,14 @@ function listShortfalls(
 
 /** Throws `backup.choice` if more than half of the keys have vanished since the backup, unless that is only a warning. */
 async function assertNoFall(
-  { rows, report }: Recovery,
+  recovery: Recovery,
   { base }: PieceRoute,
   { folder, use }: FollowedRequest,
-  { signal, notice }: Context,
+  { notice }: Context,
 ): Promise<void> {
-  const { revision } = report;
+  const { revision } = recovery.report;
   if (revision === base.revision) return;
-  const { keys } = await indexRecords(rows, new Pacer({ signal }));
-  // The empty key of a raised revision does not count.
-  const keyCount = keys.liveCountIn(Uint8Array.of(0), undefined);
+  const { keyCount } = await recovery.countLive();
   const fall = { before: base, after: { revision, keyCount } };
   if (!isFall(fall)) return;
   const text = `${describeFall(fall)} after ${formatTime(base.timeMs)}`;

@@ -21,6 +21,7 @@ import { type AffectedKey, distinct, groupByUncertainty, type Loss, LOSS_KINDS }
 import { describeRanges, subtractRanges } from './evidence/ranges.ts';
 import type { BackendView } from '../store/backend/backend.ts';
 import { Overlay } from '../store/backend/overlay.ts';
+import { type LiveCounts, MvccStore } from '../store/mvcc/store.ts';
 import { viewSource } from '../store/rewrite.ts';
 import { encodeOrigin, ORIGIN_KEY } from '../store/schema/origin.ts';
 import type { SchemaState } from '../store/schema/state.ts';
@@ -54,6 +55,8 @@ export interface Recovery extends Disposable {
   affectedKeys(): Iterable<AffectedKey>;
   /** Frees memory for writing the backup. `affectedKeys` must not be called afterwards. */
   releaseKeys(): void;
+  /** Counts the keys of the result. Unless its replay has done that, it reads all records. */
+  countLive(): Promise<LiveCounts>;
   memberCount: number;
   /** Index of the last entry in any WAL. */
   lastIndex: number;
@@ -168,6 +171,10 @@ async function openOneHistory(
       lastIndex: Math.max(0, ...wals.map((wal) => wal.lastIndex)),
       clusterId: wals[0]?.reader.metadata?.clusterId,
       term: wal?.termAt(index),
+      countLive: async () =>
+        verdict === 'CONSISTENT' && replay?.revision === revision
+          ? replay.live
+          : (await MvccStore.open(new Overlay(plan.rows), pacer)).countLive(),
       affectedKeys,
       releaseKeys: plan.releaseKeys,
       toBackup,

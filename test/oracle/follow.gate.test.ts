@@ -4,6 +4,7 @@ import assert from 'node:assert/strict';
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { hashkv } from '../../src/index.ts';
 import { runCommand } from '../support/command.ts';
 import { scratch } from '../support/scratch.ts';
 import { until } from '../support/wait.ts';
@@ -34,6 +35,7 @@ test(
     assert.equal(await second.stop('SIGTERM'), 130);
     await server.kill();
     assert.deepEqual(await recoverTruth(t, folder), latest);
+    assert.equal((await hashkv(folder)).hash, latest.hash);
     assert.deepEqual(await recoverTruth(t, folder, { until: earlier.revision }), earlier);
   },
 );

@@ -200,7 +200,7 @@ function prelude(home: string): string {
     'scp() { cp -L "$1" "$(remote "$2")" "$(remote "$3")"; }',
     // The real command would wait for the writes of all other tests.
     'sync() { :; }',
-    'kubectl() { [ "$1 $2 $3" = "apply --server-side -f" ] && cat "$4"/*.yaml > applied.yaml; }',
+    'kubectl() { [ "$1 $2 $3 $5" = "apply --server-side --field-manager -f" ] && cat "$6"/*.yaml > applied.yaml; }',
     ...page.match(/^(?:put_aside|\w+_members?)\(\) \{$.*?^\}$/gms)!,
     ...systemd.match(/^\w+_etcd\(\).*$/gm)!,
     '',

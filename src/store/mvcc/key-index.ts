@@ -85,6 +85,12 @@ export class KeyIndex implements KeysToSort {
     return this.size + this.#older.count;
   }
 
+  /** Number of live keys. The empty key of a raised revision does not count. */
+  get liveCount(): number {
+    const bumpId = this.find(new Uint8Array());
+    return this.size - this.deadCount - Number(bumpId !== -1 && this.isLive(bumpId));
+  }
+
   /** Drops all keys, and their memory. */
   clear(): void {
     this.#arena = new KeyArena();

@@ -39,6 +39,11 @@ export interface ReadOptions {
   limit?: number | undefined;
 }
 
+export interface LiveCounts {
+  keyCount: number;
+  leasedKeyCount: number;
+}
+
 /** The revisions that can be read. */
 export interface HeldRevisions {
   readonly revision: number;
@@ -119,6 +124,14 @@ export class MvccStore {
   /** The unfinished compaction, if any. The caller that opens the store must finish it. */
   get pending(): Compaction | undefined {
     return this.#compaction?.isFinished ? undefined : this.#compaction;
+  }
+
+  /** Counts the live keys, without sorting them. */
+  countLive(): LiveCounts {
+    return {
+      keyCount: this.#keys.liveCount,
+      leasedKeyCount: Iterator.from(this.leased()).reduce((count) => count + 1, 0),
+    };
   }
 
   /** Returns each live key that has a lease. */

@@ -1,5 +1,5 @@
 /** Restores the result of a recovery. Its rows are written once, as the database of a member, and verified there. */
-import { fromLatin1, latin1 } from '../../../base/bytes/order.ts';
+import { fromLatin1 } from '../../../base/bytes/order.ts';
 import type { Pacer } from '../../../base/work/pacer.ts';
 import type { VerifyReport } from '../../../check/report.ts';
 import type { OpenedInput } from '../../../input/input.ts';
@@ -71,7 +71,7 @@ export async function recoveredSource(input: OpenedInput, recovery: Recovery): P
         omittedCount,
         zeroedKeys: [],
         kubernetes: verified?.facts.kubernetes,
-        leasedKeyCount: isDirectory && !report.until ? undefined : await countLeasedKeys(rows, changes.pacer),
+        leasedKeyCount: isDirectory && !report.until ? undefined : await countLeasedKeys(recovery),
       };
     },
     assertUnchanged: () => recovery.assertUnchanged(),
@@ -90,16 +90,9 @@ async function readOwnRevision(
   return { path: input.name, revision: report.revision + unappliedCount, isLowerBound: false };
 }
 
-async function countLeasedKeys(rows: BackendView, pacer: Pacer): Promise<number> {
-  const [lease] = rows.scan('lease');
-  if (!lease) return 0;
-  const leased = new Set<string>();
-  await eachRecord(rows, { pacer }, (record, { value }) => {
-    const key = latin1(value, record.keyStart, record.keyEnd);
-    if (record.hasLease) leased.add(key);
-    else leased.delete(key);
-  });
-  return leased.size;
+async function countLeasedKeys(recovery: Recovery): Promise<number> {
+  const [lease] = recovery.rows.scan('lease');
+  return lease ? (await recovery.countLive()).leasedKeyCount : 0;
 }
 
 function withEdits(base: BackendView, edits: Edits): BackendView {
