@@ -29,6 +29,7 @@ export function listVerifyWarnings(report: VerifyReport): string[] {
     ...alarms,
     ...(origin?.isLossy ? ['it comes from a partial recovery'] : []),
     ...(origin?.prefix === undefined ? [] : [`it ${describePart(origin.prefix)}`]),
+    ...(origin?.prefix !== undefined && origin.doubt !== undefined ? [origin.doubt] : []),
     ...(origin?.isNewer ? ['its origin record needs a newer etcdkit'] : []),
     ...(next.step?.kind === 'do-not-start' ? ['etcd cannot start from it'] : []),
   ];

@@ -24,7 +24,7 @@ import { Overlay } from '../store/backend/overlay.ts';
 import { type LiveCounts, MvccStore } from '../store/mvcc/store.ts';
 import { viewSource } from '../store/rewrite.ts';
 import { encodeOrigin, ORIGIN_KEY } from '../store/schema/origin.ts';
-import type { SchemaState } from '../store/schema/state.ts';
+import { hasCorruptAlarm, type SchemaState } from '../store/schema/state.ts';
 import { compareVersions, knownVersion, type Version } from '../store/versions.ts';
 import { groupByHistory, planHistories, withHistories } from './recover-histories.ts';
 import { lacksOnlyTail, originOfResult, type RecoverReport, type KnownLosses } from './recover-summary.ts';
@@ -192,7 +192,7 @@ async function openOneHistory(
 /** Returns a sentence for each alarm of a result, and each flag that its restore needs. */
 function listRestoreWarnings(schema: SchemaState): string[] {
   const warnings: string[] = [];
-  if (schema.alarms.some(({ alarm }) => alarm === ALARM_TYPE.corrupt))
+  if (hasCorruptAlarm(schema))
     warnings.push('alarm CORRUPT is active in the result, so restore needs --accept-loss');
   if (schema.alarms.some(({ alarm }) => alarm === ALARM_TYPE.nospace))
     warnings.push('alarm NOSPACE is active in the result, so it is read-only after a restore');

@@ -566,7 +566,8 @@ function reportOrigin(
   if (!rows.get('meta', Buffer.from(ORIGIN_KEY))) return undefined;
   const schema = schemaOfView(rows, path, () => {});
   const origin = originOf(schema, revision);
-  if (origin?.isNewer) notice?.(`${path} is in doubt: ${origin.doubt}`);
+  const isPartInDoubt = origin?.prefix !== undefined && origin.doubt !== undefined;
+  if (origin?.isNewer || isPartInDoubt) notice?.(`${path} is in doubt: ${origin.doubt}`);
   if (origin?.prefix !== undefined) notice?.(`${path} ${describePart(origin.prefix)}`);
   if (!origin?.isLossy) return origin;
   const message = `${path} comes from a partial recovery, so keys may be missing or old`;

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { hashkv } from '../../src/index.ts';
+import { hashkv, kvRestore } from '../../src/index.ts';
 import { runCommand } from '../support/command.ts';
 import { scratch } from '../support/scratch.ts';
 import { until } from '../support/wait.ts';
@@ -33,6 +33,8 @@ test(
     const latest = await write(server);
     await second.catchUp();
     assert.equal(await second.stop('SIGTERM'), 130);
+    const options = { prefix: true, rev: earlier.revision, endpoints: [server.endpoint], dryRun: true };
+    assert.equal((await kvRestore(folder, '', options)).sourceRevision, earlier.revision);
     await server.kill();
     assert.deepEqual(await recoverTruth(t, folder), latest);
     assert.equal((await hashkv(folder)).hash, latest.hash);

@@ -292,6 +292,19 @@ describe('undoing a change', { skip }, () => {
     await assertUpgrades('existing');
   });
 
+  test('a scale between the apply and the last step of k8s extract stays', async () => {
+    await install('scaled');
+    await snapshotSave(etcd, join(home, 'scaled.db'));
+    await run('kubectl delete deploy/api -n scaled');
+    const text = await run('etcdkit k8s extract scaled.db deploy/api -n scaled --apply-ready -o scaled');
+    const [apply, giveBack] = listSteps(text).split('\n');
+    await run(
+      `${apply}\nkubectl patch deploy/api -n scaled --field-manager scaler -p '{"spec": {"replicas": 9}}'\n${giveBack}`,
+    );
+    const managers = await show('deploy/api -n scaled', '{.metadata.managedFields[*].manager}');
+    assert.deepEqual(managers.match(/helm|scaler|etcdkit/g), ['helm', 'scaler']);
+  });
+
   test('Helm upgrades a release after the apply', async () => {
     await install('applied');
     await snapshotSave(etcd, join(home, 'applied.db'));

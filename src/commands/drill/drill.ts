@@ -144,7 +144,7 @@ export async function drill(operand: string, options: DrillOptions, context: Con
   const member = { name: MEMBER_NAME, dataDir, initialCluster: INITIAL_CLUSTER };
   const onIncluded = (files: IncludedFiles): void => void (keys ??= findIncludedKeys(files));
   const onFollowed = ({ timeMs }: { timeMs: number }): void => void (backup.modifiedMs = timeMs);
-  const fromCommand = { isTrial: true, onIncluded, destination, onFollowed };
+  const fromCommand = { isTrial: true, isOfFolder: path !== operand, onIncluded, destination, onFollowed };
   const restoring = { ...options, ...member, bumpRevision: 0, fromCommand };
   using digest = new BackupDigest(path);
   const tapped: Context = { ...context, tapStream: (chunks) => digest.tap(chunks) };

@@ -47,10 +47,18 @@ export async function readChanges(options: ChangeOptions): Promise<EditChanges> 
     if (list.some((value) => value.includes('\ufffd')))
       throw new UsageError('usage', `--${name} needs a value in UTF-8`);
   }
-  // A part has neither history nor alarms nor users.
-  const [moot] =
-    Object.entries({ compact, disarm, auth, password: options.password }).find(([, value]) => value) ?? [];
-  if (keepPrefix !== undefined && moot !== undefined) throw contradiction('keep-prefix', moot);
+  // A part has no history, no alarms and no users, and must have every key of its prefix.
+  const others = {
+    compact,
+    disarm,
+    auth,
+    password: options.password,
+    delete: keys[0],
+    'delete-prefix': deletePrefix[0],
+    'revoke-lease': revokeLease[0],
+  };
+  const other = Object.entries(others).find(([, value]) => value);
+  if (keepPrefix !== undefined && other) throw contradiction('keep-prefix', other[0]);
   return {
     keepPrefix,
     compact: readCompaction(compact),

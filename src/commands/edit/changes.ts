@@ -23,7 +23,7 @@ export interface EditChanges {
   disarm?: boolean;
   disableAuth?: boolean;
   password?: { user: string; password: string } | undefined;
-  /** Selects the rows of the result, after the other changes. `part.ts` does that. */
+  /** Selects the rows of the result, in place of any other change. `part.ts` does that. */
   keepPrefix?: string | undefined;
 }
 

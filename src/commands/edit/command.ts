@@ -56,7 +56,7 @@ export const editCommand = defineOperation({
   detail: [
     'Writes a backup of the input with the changes, and verifies it. The input is a backup or a stopped member, whose whole WAL is applied first. It is never changed.',
     'The result starts a new history: stop all members, edit the newest (etcdkit compare finds it), and restore all from the result.',
-    '--keep-prefix writes a part, which has no history, no users and no members. It never stands for a folder of backups, and restore takes it only with --accept-loss.',
+    '--keep-prefix writes a part, which has no history, no users and no members. A command that takes a folder never picks a part, and restore takes it only with --accept-loss.',
     'A lease has expired if its TTL is shorter than the time since the last write to the input. The time of a backup is found as for verify --max-age, so a copy keeps it.',
   ],
   operands: { usage: '<file|dir>', min: 0, max: 1, flags: ['data-dir'], upstream: 'own' },

@@ -48,6 +48,7 @@ import {
   ORIGIN_KEY,
   originOf,
 } from '../../store/schema/origin.ts';
+import { hasCorruptAlarm } from '../../store/schema/state.ts';
 import { OutputFile } from '../../output/file.ts';
 import { detectOutputForm } from '../../output/name.ts';
 import { describeLosses } from '../../recovery/recover-summary.ts';
@@ -62,7 +63,7 @@ import { buildMemberState } from '../../datadir/member-state.ts';
 import { readUsableSnaps } from '../../datadir/snap-reader.ts';
 import { type ChangeOptions, readChanges } from './change-options.ts';
 import { type EditChanges, makeChanges } from './changes.ts';
-import { selectPart } from './part.ts';
+import { describeSourceDoubt, selectPart } from './part.ts';
 
 /** The options of `edit`. */
 export interface EditOptions extends RunOptions, ChangeOptions {
@@ -403,7 +404,7 @@ async function change(
     // The other sentences can name keys from outside the part.
     changes: part ? [part.line] : [...(earlier?.changes ?? []), ...losses, ...changes],
     isLossy: earlier?.isLossy || losses.length > 0,
-    doubt: part && earlier?.doubt !== undefined ? 'its source was in doubt' : earlier?.doubt,
+    doubt: part ? describeSourceDoubt(schema, earlier) : earlier?.doubt,
     prefix,
   };
   const result = schemaOfView(rows, source.name);
@@ -414,7 +415,7 @@ async function change(
   return {
     rows,
     prefix: prefix ?? null,
-    changes: part ? [...changes, part.line] : changes,
+    changes: part ? [part.line] : changes,
     deletedKeys: deletedKeys.map((key) => ({
       key: keyText(key),
       keyBase64: Buffer.from(key, 'latin1').toString('base64'),
@@ -425,6 +426,7 @@ async function change(
       ...losses,
       ...warnings,
       ...describeOriginDoubts(earlier),
+      ...(part && hasCorruptAlarm(schema) ? [`the part is in doubt: ${facts.doubt}`] : []),
       ...alarms.map((alarm) => `alarm ${alarm} stays active; --disarm clears it`),
     ],
     consistentIndex: applier.consistentIndex,

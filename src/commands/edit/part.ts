@@ -10,6 +10,8 @@ import { type BackendView, type Pair, readChanged, type ScanRange } from '../../
 import { Overlay } from '../../store/backend/overlay.ts';
 import { encodeMark, FINISHED_KEY, SCHEDULED_KEY } from '../../store/mvcc/marks.ts';
 import type { MvccStore } from '../../store/mvcc/store.ts';
+import type { Origin } from '../../store/schema/origin.ts';
+import { hasCorruptAlarm, type SchemaState } from '../../store/schema/state.ts';
 
 /** Returns the rows, and a line that describes them. Throws `edit.rejected` if no key has the prefix. */
 export function selectPart(prefix: string, { rows, keys }: { rows: BackendView; keys: MvccStore }) {
@@ -31,6 +33,12 @@ export function selectPart(prefix: string, { rows, keys }: { rows: BackendView; 
     part.put('meta', Buffer.from(mark), encodeMark(keys.revision));
   const counts = `${plural(heads.length, 'key')} with the prefix ${showBytes(key)} and ${plural(leases.size, 'lease')}`;
   return { rows: part, line: `kept only ${counts}, without history, users and members` };
+}
+
+/** Returns the doubt that a part inherits. It has no alarms, and the sentence of its source can name other keys. */
+export function describeSourceDoubt(source: SchemaState, origin: Origin | undefined): string | undefined {
+  if (hasCorruptAlarm(source)) return 'its source had the alarm CORRUPT';
+  return origin?.doubt === undefined ? undefined : 'its source was in doubt';
 }
 
 /** The rows of a view that have one of some `latin1` keys. */

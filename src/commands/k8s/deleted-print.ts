@@ -136,8 +136,7 @@ function rangeLines({ rangeDeletions }: K8sDeletedResult): string[] {
       command,
     ),
   );
-  const restart =
-    'Then restart each kube-apiserver, which reads the ranges of addresses and ports at its start';
+  const restart = 'Then restart each kube-apiserver, so that it rebuilds its caches and its allocations';
   return steps.length > 0 ? [...steps, stepLines(restart)] : [];
 }
 

@@ -47,7 +47,7 @@ export interface K8sDeletedResult extends Warned {
   sinceAt: string | null;
   /** The incidents, oldest first. */
   incidents: Incident[];
-  /** The deletions in etcd itself, newest first. Their commands replace those of the incidents. Needs the history. */
+  /** The deletions in etcd itself, newest first. Their commands replace those of the incidents. */
   rangeDeletions: RangeDeletion[];
   /** Revision of the last compaction. Earlier deletions have left no record. */
   compactRevision: number | null;
@@ -83,9 +83,7 @@ export async function k8sDeleted(
     };
     return await read({ objects, selection, encryptionConfig }, source);
   };
-  const hasEndpoints = Boolean(context.environment['ETCDCTL_ENDPOINTS']);
-  const fromHistory: Reader = (query, source) =>
-    readHistory(query, source, { ...options, sinceMs, hasEndpoints });
+  const fromHistory: Reader = (query, source) => readHistory(query, source, { ...options, sinceMs }, context);
   const point = sinceMs === undefined ? undefined : { timeMs: sinceMs };
   const opening = { ...options, backups: path, history: { since: point } };
   if (missingFrom === undefined) {
@@ -107,7 +105,9 @@ export async function k8sDeleted(
       `${flagText('since')} needs times, and no WAL of ${missingFrom} reaches back to ${path}`,
     );
   return await readCompared(path, { ...options, missingFrom }, sharing, (objects, newer) =>
-    select(objects, (query, source) => readComparison(query, source, { newer, walDir: options.walDir })),
+    select(objects, (query, source) =>
+      readComparison(query, source, { newer, walDir: options.walDir }, context),
+    ),
   );
 }
 
@@ -135,6 +135,7 @@ async function readComparison(
   query: DeletionQuery,
   source: CommandSource,
   { newer, walDir }: { newer: Comparison; walDir: string | undefined },
+  context: Context,
 ): Promise<K8sDeletedResult> {
   const missingFrom = sh`${[option('missing-from', newer.path), formatFlags({ 'wal-dir': walDir })]}`;
   const isLater = ({ key }: DeletedObject): boolean => newer.laterKeys.has(latin1(Buffer.from(key)));
@@ -153,7 +154,10 @@ async function readComparison(
     laterVersionCount: incidents.flatMap(({ objects }) => objects).filter(isLater).length,
     sinceAt: null,
     incidents,
-    rangeDeletions: [],
+    rangeDeletions: newer.ranges.plan(
+      incidents.flatMap(({ objects }) => objects),
+      context,
+    ),
     compactRevision: null,
     oldestAt: null,
     newestAt: null,
@@ -166,11 +170,8 @@ async function readComparison(
 async function readHistory(
   query: DeletionQuery,
   source: CommandSource,
-  {
-    sinceMs,
-    hasEndpoints,
-    ...options
-  }: K8sDeletedOptions & { sinceMs: number | undefined; hasEndpoints: boolean },
+  { sinceMs, ...options }: K8sDeletedOptions & { sinceMs: number | undefined },
+  context: Context,
 ): Promise<K8sDeletedResult> {
   const { objects, selection } = query;
   const { path, compactRevision, isLive, base } = objects.state;
@@ -179,7 +180,7 @@ async function readHistory(
   const after = sinceMs === undefined ? (base?.revision ?? 0) : 0;
   const isListed = (object: DeletedObject): boolean =>
     findLatestTime(object, clock) >= (sinceMs ?? 0) &&
-    !(options.missingFrom !== undefined && isRoutine(object, selection));
+    !(options.missingFrom !== undefined && isRoutine(object, selection) && !ranges.has(object.endRevision));
   const later = found.filter(({ endRevision }) => (endRevision ?? Infinity) > after);
   const incidents = planIncidents(later, source).filter((incident) => incident.objects.some(isListed));
   const listed = incidents.flatMap((incident) => incident.objects);
@@ -193,7 +194,7 @@ async function readHistory(
     laterVersionCount: 0,
     sinceAt: toTimeText(sinceMs),
     incidents,
-    rangeDeletions: ranges.plan(listed, objects, { ...source, hasEndpoints }),
+    rangeDeletions: ranges.plan(listed, context),
     compactRevision: compactRevision < 0 ? null : compactRevision,
     oldestAt: toTimeText(oldestMs),
     newestAt: toTimeText(clock.at(-1)?.timeMs),

@@ -15,11 +15,8 @@ import type { DeletedObject } from './incidents.ts';
 import type { KubeOptions } from './input.ts';
 import type { Comparison } from './missing-keys.ts';
 import type { KubeObjects, StoredObject } from '../../inspect/kube/objects.ts';
-import { RangeDeletions } from './range-deletions.ts';
+import { isExpiring, RangeDeletions } from './range-deletions.ts';
 import type { Selection } from './selection.ts';
-
-/** The cluster deletes these all the time, so they are listed only by name. */
-const EXPIRING = ['events', 'leases.coordination.k8s.io', 'masterleases'];
 
 export interface DeletionQuery extends Pick<KubeOptions, 'encryptionConfig'> {
   objects: KubeObjects;
@@ -38,8 +35,7 @@ interface Candidate {
 export const toTimeText = (timeMs: number | undefined): string | null =>
   timeMs === undefined ? null : formatTime(timeMs);
 
-const isExpiring = (place: RegistryKey): boolean => EXPIRING.includes(qualifiedName(place));
-
+/** The objects that expire are listed only by name. */
 function isWorthListing(place: RegistryKey, selection: Selection): boolean {
   return !isExpiring(place) || selection.namesResource(qualifiedName(place));
 }
@@ -106,7 +102,9 @@ export async function listMissing(query: DeletionQuery, newer: Comparison): Prom
     const missing = newer.keys.get(stored.entry.key);
     if (!missing || !isWorthListing(stored.place, selection)) continue;
     const candidate = describeCandidate(stored, objects.decode(stored), selection);
-    const endRevision = missing.isTerminating ? null : Math.max(newer.revision, revision);
+    const endRevision = missing.isTerminating
+      ? null
+      : (missing.rangeRevision ?? Math.max(newer.revision, revision));
     Object.assign(candidate.deleted, { revision, endRevision, existsAgain: missing.existsAgain });
     candidates.push(candidate);
   }
@@ -123,7 +121,7 @@ export async function listDeleted(
   const { objects, selection } = query;
   const { watched, hasLeases } = await findWatchedKeys(query);
   const times = new KubeClock();
-  const ranges = new RangeDeletions();
+  const ranges = new RangeDeletions(objects);
   const candidates: Candidate[] = [];
   /** The last value of each key that exists. Its revision is set once its deletion has begun. */
   const lives = new Map<string, Candidate>();
@@ -133,7 +131,7 @@ export async function listDeleted(
     const { isTombstone, main } = record;
     const key = latin1(row.value, record.keyStart, record.keyEnd);
     const stored = watched.get(key);
-    if (isTombstone) ranges.add(main, key, { isLasting: stored !== undefined && !isExpiring(stored.place) });
+    if (isTombstone) ranges.add(main, key, stored?.place);
     if (!stored && (isTombstone || (hasLeases && !isLeaseKey(key)))) return;
     const value = isTombstone
       ? undefined

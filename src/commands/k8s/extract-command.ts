@@ -119,7 +119,7 @@ function extractText(result: K8sExtractResult, { flags }: CommandCall<typeof FLA
   if (steps.length > 0 && fileCount > result.prerequisiteCount) text += stepLines(REFUSED_FILE_ADVICE);
   if (steps.length > 0 && !isOnlyDeleted && missingFrom === undefined)
     text += stepLines(
-      `These steps do not roll back an object that still exists: it keeps its new fields, and changed ones can conflict. To skip such objects, extract with ${flagText('missing-from')} and a current backup. To roll them back, use k8s diff ${flagText('revert')} instead`,
+      `These steps do not roll back an object that still exists: it keeps its new fields, and a changed one conflicts, unless it has no manager. To skip such objects, extract with ${flagText('missing-from')} and a current backup. To roll them back, use k8s diff ${flagText('revert')} instead`,
     );
   if (result.referrersCommand === null) return text;
   return (

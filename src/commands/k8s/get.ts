@@ -106,7 +106,7 @@ export async function k8sGet(
     for await (const item of selection.single ? await takeOnly(found, selection.single) : found) {
       isEmpty = false;
       // The labels of an unreadable object are unknown.
-      if (selection.hasLabels && !item.object) continue;
+      if (selection.hasLabels && !item.object && !item.metadata) continue;
       if (!(await options.onItem(item))) break;
     }
     const deletions = isEmpty ? await findDeletions(objects, selection, options) : null;
@@ -129,8 +129,10 @@ async function* readSelected(
     if (!selection.matchesKey(stored.place)) continue;
     count++;
     const value = objects.decode(stored, kept);
+    const labeled = value.object ?? (value.metadata && { metadata: value.metadata });
+    if (labeled && !selection.matchesLabels(labeled)) continue;
     if (!value.object) objects.reportUnreadable(stored.key, value);
-    if (!value.object || selection.matchesLabels(value.object)) yield describeObject(stored, value, options);
+    yield describeObject(stored, value, options);
   }
 }
 

@@ -17,19 +17,18 @@ export const EXTRACT_MANAGER = 'etcdkit-extract';
 const LIST = '/metadata/managedFields';
 
 /**
- * Returns the template for an applied manifest. If the apply has created the object, the patch sets the stored
- * `managedFields`. Otherwise it only drops the entry of the apply.
+ * Returns the template for an applied manifest. Its patch drops the entry of the apply. If the apply has created the
+ * object, the patch also adds each stored entry whose manager has not written since.
  */
-export function createExtractTemplate(stored: JsonValue | undefined): string {
+export function createExtractTemplate(stored: readonly JsonObject[]): string {
   const drop = dropEntry(EXTRACT_MANAGER, { operation: '"{{.operation}}"', apiVersion: '"{{.apiVersion}}"' });
-  const restore = stored === undefined ? drop : `,{"op":"add","path":"${LIST}","value":${toText(stored)}}`;
   return `[{"op":"test","path":"/metadata/uid","value":"{{.metadata.uid}}"}
 {{range .metadata.managedFields}}{{if eq (or .manager "") ${toLiteral(EXTRACT_MANAGER)}}}
 {{if ${IS_CREATOR}}}
-${restore}
-{{else}}
+${stored.flatMap((entry) => appendUnlessLive(entry, [])).join('\n')}
+{{end}}
 ${drop}
-{{end}}{{end}}{{end}}]
+{{end}}{{end}}]
 `;
 }
 
@@ -59,21 +58,28 @@ export function createRevertTemplate(object: JsonObject, entries: readonly JsonO
 
 /** Adds the fields to the live entry of the manager. If there is none, it appends the old entry. */
 function giveBack(entry: JsonObject): string[] {
+  const tests = ['manager', 'operation'].map(
+    (name) => `,{"op":"test","path":"${LIST}/{{$index}}/${name}","value":${toText(textAt(entry, name))}}`,
+  );
+  return appendUnlessLive(entry, [
+    ...tests,
+    `{{$path := print "${LIST}/" $index "/fieldsV1"}}{{with .fieldsV1}}`,
+    addMissing(entry['fieldsV1']),
+    '{{end}}',
+  ]);
+}
+
+/** Appends an old entry. If a live one has its identity, `whenLive` runs on that instead. */
+function appendUnlessLive(entry: JsonObject, whenLive: readonly string[]): string[] {
   // The version is part of the identity of an update, but not of an apply.
   const identity = ['manager', 'operation', 'subresource'];
   if (entry['operation'] !== 'Apply') identity.push('apiVersion');
   const matches = identity.map((name) => `(eq (or .${name} "") ${toLiteral(textAt(entry, name))})`);
-  const tests = ['manager', 'operation'].map(
-    (name) => `,{"op":"test","path":"${LIST}/{{$index}}/${name}","value":${toText(textAt(entry, name))}}`,
-  );
   return [
-    '{{$isLive := false}}{{range $index, $entry := .metadata.managedFields -}}',
+    '{{$isLive := false}}{{range $index, $entry := $.metadata.managedFields -}}',
     `{{if and ${matches.join(' ')}}}{{$isLive = true}}`,
-    ...tests,
-    `{{$path := print "${LIST}/" $index "/fieldsV1"}}{{with .fieldsV1}}`,
-    addMissing(entry['fieldsV1']),
-    '{{end}}{{end}}{{end}}',
-    `{{if not $isLive}}${append(entry)}{{end}}`,
+    ...whenLive,
+    `{{end}}{{end}}{{if not $isLive}}${append(entry)}{{end}}`,
   ];
 }
 

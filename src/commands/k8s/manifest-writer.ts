@@ -3,7 +3,7 @@ import type { StagedDirectory } from '../../base/fs/staging.ts';
 import type { Context } from '../../context.ts';
 import { servedDefinition } from '../../format/kube/definition.ts';
 import { toIndentedJson } from '../../format/kube/json.ts';
-import { membersOf, textAt } from '../../format/kube/members.ts';
+import { itemsOf, membersOf, textAt } from '../../format/kube/members.ts';
 import type { RegistryKey } from '../../format/kube/registry.ts';
 import { qualifiedName } from '../../format/kube/resources.ts';
 import { parseSelector } from '../../format/kube/selector.ts';
@@ -149,7 +149,7 @@ export class ManifestWriter {
     const folder = PREREQUISITE_FOLDERS.get(place.kind);
     const [name, text] =
       folder === undefined
-        ? [`${MANAGERS_FOLDER}/${manifestName(place)}.tmpl`, createExtractTemplate(managedFields)]
+        ? [`${MANAGERS_FOLDER}/${manifestName(place)}.tmpl`, createExtractTemplate(itemsOf(managedFields))]
         : [
             `${folder}/${manifestName(place)}${MANAGERS_SUFFIX}`,
             toIndentedJson({ metadata: { managedFields } }),

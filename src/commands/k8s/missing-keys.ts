@@ -12,8 +12,10 @@ import type { DeletedKey } from './deleted-keys.ts';
 import { inputDisplayName, sharingInputs } from '../../input/input.ts';
 import { type KubeObjects, listKubeObjects, type StoredObject } from '../../inspect/kube/objects.ts';
 import { readSource, type OpenedSource } from '../../state/state.ts';
+import { describePart } from '../../store/schema/origin.ts';
 import { type RevisionOptions, toStateOptions } from '../../ui/state-options.ts';
 import { readLastVersions, withVersions } from './last-versions.ts';
+import { RangeDeletions } from './range-deletions.ts';
 import { type KubeOptions, readObjects } from './input.ts';
 
 export const NAMESPACES_FOLDER = 'namespaces/';
@@ -32,7 +34,9 @@ export interface Comparison {
   /** Whether damage may hide some of its keys, which then look missing. */
   isDamaged: boolean;
   /** The missing keys of the older input, in `latin1`. Memory grows with their number. */
-  keys: Map<string, DeletedKey & { isTerminating: boolean }>;
+  keys: Map<string, DeletedKey & { isTerminating: boolean; rangeRevision?: number }>;
+  /** The ranges that a client has deleted since the last compaction of the newer input. */
+  ranges: RangeDeletions;
   /** The missing keys with a value that the member has written after the older input. */
   laterKeys: ReadonlySet<string>;
   /** The volumes of the newer input, by name. */
@@ -115,6 +119,11 @@ async function compareKeys(
     notice?.(
       `${path} is at revision ${revision}, before ${older.state.path} at ${older.state.revision}: check the order of the inputs`,
     );
+  const prefix = newer.state.origin?.prefix;
+  if (prefix !== undefined) {
+    const message = `${path} ${describePart(prefix)}, so all other objects look missing`;
+    newer.state.report({ code: 'recover.loss', severity: 'lossy', where: { file: path }, message });
+  }
   const keys: Comparison['keys'] = new Map();
   const terminating = listTerminating(newer);
   const candidates = newer.live();
@@ -129,15 +138,16 @@ async function compareKeys(
     const existsAgain = twin !== undefined && !isTerminating && isRecreatedContainer(stored, twin);
     if (!twin || isTerminating || existsAgain) keys.set(stored.entry.key, { existsAgain, isTerminating });
   }
+  const ranges = RangeDeletions.ofDeletedKeys(newer);
+  for (const { entry } of newer.entries())
+    if (entry.isDeleted && ranges.has(entry.modRevision) && keys.has(entry.key))
+      keys.get(entry.key)!.rangeRevision = entry.modRevision;
   const volumes: Comparison['volumes'] = new Map();
   for (const stored of newer.live(VOLUMES_FOLDER))
     volumes.set(stored.place.name, newer.decode(stored).object);
-  const isDamaged =
-    newer.state.isPartial ||
-    newer.state.origin?.prefix !== undefined ||
-    newer.state.firstDamage() !== undefined;
+  const isDamaged = newer.state.isPartial || newer.state.firstDamage() !== undefined;
   const laterKeys = new Set(versions.keys().filter((key) => keys.has(key)));
-  return { path, revision, isDamaged, keys, laterKeys, volumes };
+  return { path, revision, isDamaged, keys, ranges, laterKeys, volumes };
 }
 
 /** Returns the paths of the containers whose deletion has begun. */

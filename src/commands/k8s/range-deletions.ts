@@ -2,13 +2,16 @@
  * Finds the deletions that a client has made in etcd itself. An API server removes one object in a revision, so a revision
  * with several tombstones is not its work, unless a lease has ended.
  *
- * No controller has then cleaned up, and the other objects still refer to the old uids and addresses. So the stored values
- * are the way back, and not manifests.
+ * The other objects then still refer to the old uids and addresses. So the stored values are the way back, and not manifests.
  */
-import { latin1, prefixEnd } from '../../base/bytes/order.ts';
+import { isUtf8 } from 'node:buffer';
+import { fromLatin1 } from '../../base/bytes/order.ts';
 import { argument, sh, type ShellText } from '../../base/text/shell.ts';
+import type { Context } from '../../context.ts';
+import type { RegistryKey } from '../../format/kube/registry.ts';
+import { qualifiedName } from '../../format/kube/resources.ts';
 import type { KubeObjects } from '../../inspect/kube/objects.ts';
-import type { CommandSource, DeletedObject } from './incidents.ts';
+import type { DeletedObject } from './incidents.ts';
 
 /** One deletion of a range of keys in etcd itself, as by `etcdctl del --prefix`. */
 export interface RangeDeletion {
@@ -30,59 +33,79 @@ interface Span {
   lastingCount: number;
 }
 
-/** The keys that can bound a range in a command. */
-const PLAIN_KEY = /^[!-}]+$/;
+/** The cluster deletes these all the time. */
+const EXPIRING = ['events', 'leases.coordination.k8s.io', 'masterleases'];
+
+export const isExpiring = (place: RegistryKey): boolean => EXPIRING.includes(qualifiedName(place));
+
+/** Follows the last key in the end of a range. It needs no quotes, and sorts before the characters of a DNS name. */
+const END_MARK = '+';
 
 export class RangeDeletions {
+  readonly #objects: KubeObjects;
   readonly #spans = new Map<number, Span>();
   #span: Span | undefined;
 
-  /** Takes the tombstones in the order of their revisions. */
-  add(revision: number, key: string, { isLasting }: { isLasting: boolean }): void {
-    if (!PLAIN_KEY.test(key)) return;
+  constructor(objects: KubeObjects) {
+    this.#objects = objects;
+  }
+
+  /** Takes only the newest record of each key, which needs no further pass. */
+  static ofDeletedKeys(objects: KubeObjects): RangeDeletions {
+    const ranges = new RangeDeletions(objects);
+    const deleted = objects.entries().filter(({ entry }) => entry.isDeleted);
+    for (const { entry, place } of deleted
+      .toArray()
+      .sort((a, b) => a.entry.modRevision - b.entry.modRevision))
+      ranges.add(entry.modRevision, entry.key, place);
+    return ranges;
+  }
+
+  /** Takes the tombstones in the order of their revisions. `place` is set for an object that may be listed. */
+  add(revision: number, key: string, place: RegistryKey | undefined): void {
+    // A command cannot name any other key, and no object has one.
+    if (!isUtf8(fromLatin1(key))) return;
     if (this.#span?.revision !== revision)
       this.#span = { revision, first: key, last: key, keyCount: 0, lastingCount: 0 };
     const span = this.#span;
     if (key < span.first) span.first = key;
     if (key > span.last) span.last = key;
     span.keyCount++;
-    if (isLasting) span.lastingCount++;
+    if (place && !isExpiring(place)) span.lastingCount++;
     if (span.keyCount > 1 && span.lastingCount > 0) this.#spans.set(revision, span);
   }
 
+  /** Returns whether a client has deleted several objects in this revision. */
+  has(revision: number | null): boolean {
+    return revision !== null && this.#spans.has(revision);
+  }
+
   /** Returns the deletions of which a listed object is still missing, newest first. Only the first restore of a key counts. */
-  plan(listed: readonly DeletedObject[], objects: KubeObjects, source: RangeSource): RangeDeletion[] {
+  plan(listed: readonly DeletedObject[], { environment }: Context): RangeDeletion[] {
     const missing = listed.filter(({ existsAgain }) => !existsAgain);
     const revisions = new Set(missing.map(({ endRevision }) => endRevision));
+    const { path, inputFlags, compactRevision } = this.#objects.state;
+    const toDeletion = ({ revision, first, last, keyCount, lastingCount }: Span): RangeDeletion => {
+      const words = [
+        [first, last + END_MARK].map((key) => argument(fromLatin1(key).toString())),
+        sh`--rev ${revision - 1}`,
+        lastingCount < keyCount ? sh`--leases recreate` : [],
+        environment['ETCDCTL_ENDPOINTS'] ? [] : sh`--host`,
+      ];
+      return { revision, keyCount, command: sh`etcdkit kv restore ${argument(path)}${inputFlags} ${words}` };
+    };
     return [...this.#spans.values()]
-      .filter(({ revision }) => revisions.has(revision) && revision > source.compactRevision)
-      .filter((span) => !hasSurvivor(span, objects))
-      .map((span) => ({
-        revision: span.revision,
-        keyCount: span.keyCount,
-        command: restoreCommand(span, source),
-      }))
+      .filter(
+        (span) => revisions.has(span.revision) && span.revision > compactRevision && !this.#hasSurvivor(span),
+      )
+      .map(toDeletion)
       .reverse();
   }
-}
 
-type RangeSource = Pick<CommandSource, 'input' | 'compactRevision'> & { hasEndpoints: boolean };
-
-/** Returns whether the revision has spared a key between two deleted ones. It was then not one range. */
-function hasSurvivor({ revision, first, last }: Span, objects: KubeObjects): boolean {
-  return objects
-    .live()
-    .some(({ entry }) => entry.createRevision < revision && entry.key > first && entry.key < last);
-}
-
-function restoreCommand(span: Span, { input, hasEndpoints }: RangeSource): ShellText {
-  const end = latin1(prefixEnd(Buffer.from(span.last)));
-  const words = [
-    input,
-    [span.first, end].map(argument),
-    sh`--rev ${span.revision - 1}`,
-    span.lastingCount < span.keyCount ? sh`--leases recreate` : [],
-    hasEndpoints ? [] : sh`--host`,
-  ];
-  return sh`etcdkit kv restore ${words}`;
+  /** Returns whether the revision has spared a key between two deleted ones. It was then not one range. */
+  #hasSurvivor({ revision, first, last }: Span): boolean {
+    return this.#objects
+      .live()
+      .some(({ entry }) => entry.createRevision < revision && entry.key > first && entry.key < last);
+  }
 }

@@ -105,12 +105,12 @@ export class RevertWriter {
     const apiVersion = textAt(after, 'apiVersion');
     if (textAt(before, 'apiVersion') !== apiVersion) return 'it is stored in another API version now';
     const patches = createRevertPatches({ before, after }, place);
-    if (!patches) return 'the cluster sets the fields that differ';
-    const kept = describeChange({ ...pair, after: patches.target }, this.#shown)?.values ?? [];
+    const kept = describeChange({ ...pair, after: patches?.target ?? after }, this.#shown)?.values ?? [];
     if (kept.length > 0)
       this.keptFields.push(
-        `${pair.key}: the patch does not revert ${kept.map(({ field }) => field).join(', ')}`,
+        `${pair.key}: ${patches ? 'the patch does not revert' : 'no patch reverts'} ${kept.map(({ field }) => field).join(', ')}`,
       );
+    if (!patches) return 'the cluster sets the fields that differ';
     const lines = patches.fields.map((operation) => `  ${stringifyJson(operation)}`);
     const fields = this.#addFile(manifestName(place, '.json'), `[\n${lines.join(',\n')}\n]\n`);
     const kubectl = (verb: ShellText, flags: ShellText): ShellText =>

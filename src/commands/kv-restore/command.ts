@@ -33,6 +33,10 @@ const FLAGS = {
     min: 1,
     text: 'Skip keys that are no longer as at this cluster revision, which --dry-run prints',
   },
+  'preview-id': {
+    kind: 'text',
+    text: 'Fail unless the cluster and the keys are those of the dry run that printed this id',
+  },
   leases: {
     kind: 'choice',
     words: ['recreate', 'drop'],
@@ -55,8 +59,8 @@ export const kvRestoreCommand = defineOperation({
   summary: 'Write keys from a file back into a running cluster',
   detail: [
     'Prints a preview against the live keys, and then writes in small transactions. By default no existing key is overwritten. The key of a lock or an election, NAME/LEASE-ID, is skipped.',
-    '--dry-run prints the command for the real run, with the reviewed revision as its guard. After an interruption, run the same command again.',
-    '--delete-extra makes the prefix equal to that of the input. It implies --if unchanged, and its dry run lists every key to delete. It leaves keys with a lease alone, and refuses an input that may lack keys. Both it and --to-prefix refuse Kubernetes objects.',
+    '--dry-run prints the command for the real run, which is tied to the reviewed cluster, keys and revision. After an interruption, run the same command again.',
+    '--delete-extra makes the prefix equal to that of the input. It implies --if unchanged, and its dry run lists every key to delete. It deletes no key with a lease, and refuses an input that may lack keys. Both it and --to-prefix refuse Kubernetes objects.',
     'Finally, it reads every selected key. Exits with 0 only if each is equal, is listed as kept or skipped, or has a later write from a client. Exits with 4 if another client changed a key first, and with 1 if a key is missing for another reason, such as its size.',
   ],
   operands: { usage: '<file|dir> <key> [range_end]', min: 2, max: 3, areKeys: true, upstream: 'own' },
@@ -103,7 +107,7 @@ export const kvRestoreCommand = defineOperation({
 
 /**
  * Writes keys of a backup to a running cluster. Check `complete` or `missedKeys`, because a key that was not written is
- * not an error. After a dry run, pass on its `previewRev`. Throws `rpc.status`, `kv.preview`, `kv.incomplete`, `kv.kubernetes` and `CorruptError`.
+ * not an error. After a dry run, pass on its `previewRev` and `previewId`. Throws `rpc.status`, `kv.preview`, `kv.incomplete`, `kv.kubernetes` and `CorruptError`.
  */
 export const kvRestore = kvRestoreCommand.call;
 
@@ -127,12 +131,14 @@ function describeNextRun(
     changed['leases'] = 'recreate';
     notes.push(`Keys that had a lease will expire again; ${flagText('leases')} drop keeps them forever.`);
   }
-  // A time such as `1h ago`, and the end of a member, both advance between the two runs.
-  if (flags.until !== undefined) changed['until'] = String(preview.sourceRevision);
+  // A time such as `1h ago`, and the end of a member, both advance between the two runs. In a folder, the revision of a
+  // time can also be that of a later history.
+  if (preview.untilAt !== null) changed['until'] = preview.untilAt;
   const isLatest = flags.rev === 0 && flags.until === undefined;
   if (isLatest && isLocalDirectory(operands[0]!)) changed['rev'] = String(preview.sourceRevision);
   if (flags.if === 'any')
     notes.push(`${flagText('if')} any also overwrites every change since this preview.`);
   if (preview.previewRev !== null) changed['preview-rev'] = String(preview.previewRev);
+  changed['preview-id'] = preview.previewId;
   return { next: [repeatCommand(line, { flags: changed })], notes };
 }

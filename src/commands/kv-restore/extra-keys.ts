@@ -13,15 +13,20 @@ export interface ExtraKey {
   seenRevision: number;
 }
 
-/** Yields them at one revision. It reads the values too, since etcd 3.7 leaves the lease out of a list of keys. */
+/** Yields them at one revision, by default the newest. It reads the values too, since etcd 3.7 leaves the lease out of a list of keys. */
 export async function* listExtraKeys(
   { directory, toTarget }: KeySource,
   client: Client,
   targetPrefix: string,
+  revision = 0,
 ): AsyncGenerator<KeyValue, void> {
   const wanted = directory.live().map(({ key }) => toTarget(key));
   let next = wanted.next().value;
-  const request = { ...rangeRequest.decode(new Uint8Array()), ...prefixRange(targetPrefix) };
+  const request = {
+    ...rangeRequest.decode(new Uint8Array()),
+    ...prefixRange(targetPrefix),
+    revision: BigInt(revision),
+  };
   for await (const { kvs } of rangePages((page) => client.call('Range', page), request))
     for (const live of kvs.map(decodeKeyValue)) {
       const key = latin1(live.key);

@@ -11,6 +11,7 @@ export interface Job extends KeySource {
   range: ScanRange;
   /** The prefix of the keys in the cluster, if they are selected by one. */
   targetPrefix: string | undefined;
+  untilAt: string | null;
   client: Client;
   options: KvRestoreOptions;
 }

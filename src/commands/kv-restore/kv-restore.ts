@@ -5,6 +5,7 @@
  */
 import { fromLatin1, latin1 } from '../../base/bytes/order.ts';
 import { plural } from '../../base/text/humanize.ts';
+import { formatTime } from '../../base/text/time.ts';
 import { Pacer } from '../../base/work/pacer.ts';
 import type { Client } from '../../client/client.ts';
 import { hasLease, readKeys } from '../../client/kv.ts';
@@ -25,6 +26,7 @@ import { selectRange } from '../../ui/key-range.ts';
 import { assertPointFor, readUntil } from '../../ui/until.ts';
 import { isAsInSource, isWrite, makePlan, nameKey } from './plan.ts';
 import { RestoreRecord } from './record.ts';
+import { identifyPreview, refuseReview } from './review.ts';
 import { listExtraKeys } from './extra-keys.ts';
 import type { Job, Run } from './job.ts';
 import { assertComplete, assertPlainKey, assertPrefixes, assertUndamaged, readGuard } from './refusals.ts';
@@ -55,7 +57,7 @@ export async function kvRestore(
       `kv restore needs ${flagText('endpoints')} or ${flagText('host')}`,
     );
   const range = scanOf(selectRange(key, options));
-  const until = readUntil({ until: options.until?.toString(), rev: options.rev ?? 0 }, context.notice);
+  const until = readUntil(options, context.notice);
   const { signal, disk } = context;
   const { walDir, rev: revision } = options;
   // The notes name the WAL entries that were skipped. Damage is rejected below.
@@ -64,7 +66,8 @@ export async function kvRestore(
   };
   assertPointFor(options);
   const { backups } = options;
-  const takesNewest = until !== undefined;
+  const takesNewest = until !== undefined || Boolean(revision);
+  const untilAt = until && 'timeMs' in until ? formatTime(until.timeMs) : null;
   return await readState(
     path,
     { walDir, revision, until, backups, takesNewest, report, shown: range, acceptsPartial: true },
@@ -80,7 +83,7 @@ export async function kvRestore(
       if (options.deleteExtra) assertPlainKeys('delete-extra', source);
       else if (options.toPrefix !== undefined) assertPlainKeys('to-prefix', source);
       return await withClient(server, signal, (client) =>
-        run({ ...source, path, range, client, options }, context),
+        run({ ...source, path, range, untilAt, client, options }, context),
       );
     },
   );
@@ -130,6 +133,7 @@ async function run(job: Job, context: Context): Promise<KvRestoreResult> {
     previewRevision: options.previewRev ?? clusterRevision,
   };
   using record = new RestoreRecord(options.record, header, context.disk);
+  const previewId = await checkReview(job, { ...header, clusterRevision });
   const plan = await makePlan(job, client, { ...options, clusterRevision, targetPrefix });
   const preview = { path: job.path, endpoints: [...client.endpoints], ...plan.preview };
   options.onPreview?.(preview);
@@ -146,6 +150,8 @@ async function run(job: Job, context: Context): Promise<KvRestoreResult> {
     missedKeys: [],
     record: dryRun ? null : options.record,
     previewRev: dryRun && options.if !== 'any' ? header.previewRevision : null,
+    previewId: dryRun ? previewId : null,
+    untilAt: job.untilAt,
     next: [],
     notes: [],
     warnings: listPreviewWarnings(preview),
@@ -160,13 +166,31 @@ async function run(job: Job, context: Context): Promise<KvRestoreResult> {
   if (plan.actions.some(isWrite) || plan.extraKeys.length > 0) record.begin();
   if (plan.actions.some(isWrite)) await writeAll(running, context);
   // The deletions come last, so that a renamed key is never absent under both names.
-  const deletions = await deleteExtraKeys(running);
+  const isDeleting = options.deleteExtra && !running.writes.includes('too-large');
+  const deletions = isDeleting ? await deleteExtraKeys(running) : undefined;
   await readBack(running);
-  if (options.deleteExtra) await readBackExtraKeys(running, deletions);
+  if (deletions) await readBackExtraKeys(running, deletions);
   report.complete = report.missedKeys.length === 0;
   if (report.complete) record.finish();
   else report.warnings.push(`${plural(report.missedKeys.length, 'key')} could not be restored`);
   return report;
+}
+
+/** Returns the id of the preview, if the run needs one. Throws `kv.preview` unless the run is the one that was reviewed. */
+async function checkReview(
+  job: Job,
+  cluster: { clusterId: string; clusterRevision: number; previewRevision: number },
+): Promise<string | null> {
+  const { clusterRevision, previewRevision } = cluster;
+  const { dryRun, previewId } = job.options;
+  if (previewRevision > clusterRevision)
+    throw refuseReview(
+      `the cluster is at revision ${clusterRevision}, before revision ${previewRevision} of the preview`,
+    );
+  if (!dryRun && previewId === undefined) return null;
+  const id = await identifyPreview(job, cluster);
+  if ((previewId ?? id) !== id) throw refuseReview('the dry run was of another cluster, or of other keys');
+  return id;
 }
 
 /** Lists the target again, and adds each key that the input lacks to the report. */

@@ -2,10 +2,11 @@
 import { compareBytes, latin1 } from '../../base/bytes/order.ts';
 import type { Client } from '../../client/client.ts';
 import { isEtcdError, prefixRange } from '../../client/kv.ts';
-import { RefusedError, ToolError } from '../../errors.ts';
+import { ToolError } from '../../errors.ts';
 import type { KeyValue } from '../../format/proto/mvccpb.ts';
 import { type ExtraKey, listExtraKeys } from './extra-keys.ts';
 import { assertPlainKey, isKubeObject } from './refusals.ts';
+import { readReviewed } from './review.ts';
 import { splitIntoBatches, type KeySource, readBatch, type SourceKey } from './source.ts';
 import type { KeyAction, KvRestoreOptions, KvRestorePreview, NamedKey } from './types.ts';
 
@@ -29,7 +30,6 @@ export interface Plan {
 }
 
 const EXAMPLES_MAX = 10;
-const REVIEW_AGAIN = 'review a new preview: replace --preview-rev with --dry-run';
 
 export const isWrite = (action: KeyAction): boolean => action === 'create' || action === 'overwrite';
 
@@ -45,10 +45,6 @@ export function nameKey(bytes: Uint8Array): NamedKey {
 export async function makePlan(source: KeySource, client: Client, options: PlanOptions): Promise<Plan> {
   const { path, revision: sourceRevision } = source.state;
   const { previewRev, clusterRevision, targetPrefix, deleteExtra } = options;
-  if (previewRev !== undefined && previewRev > clusterRevision) {
-    const reason = `the cluster is at revision ${clusterRevision}, before revision ${previewRev} of the preview`;
-    throw new RefusedError('kv.preview', `nothing was written: ${reason}`, { hint: REVIEW_AGAIN });
-  }
   const counted =
     targetPrefix === undefined || deleteExtra ? undefined : await countKeys(client, targetPrefix);
   const preview: Plan['preview'] = {
@@ -71,7 +67,7 @@ export async function makePlan(source: KeySource, client: Client, options: PlanO
     const found = await readBatch(client, batch);
     // A deleted key has no mod revision, so only an older state shows that it has changed.
     const needsPast = previewRev !== undefined && found.includes(undefined);
-    const past = needsPast ? await readAtPreview(client, batch, previewRev) : [];
+    const past = needsPast ? await readReviewed(previewRev, () => readBatch(client, batch, previewRev)) : [];
     for (const [i, item] of batch.entries()) {
       const action = actionFor(item, { live: found[i], hasExisted: past[i] !== undefined }, options);
       plan.actions.push(action);
@@ -124,23 +120,6 @@ async function countKeys(
   } catch (error) {
     if (isEtcdError(error, 'permission denied')) return undefined;
     throw error;
-  }
-}
-
-async function readAtPreview(
-  client: Client,
-  batch: readonly SourceKey[],
-  revision: number,
-): Promise<Array<KeyValue | undefined>> {
-  try {
-    return await readBatch(client, batch, revision);
-  } catch (error) {
-    if (!isEtcdError(error, 'has been compacted')) throw error;
-    const reason = `revision ${revision} is compacted, so deletions since the preview are unknown`;
-    throw new RefusedError('kv.preview', `nothing was written: ${reason}`, {
-      hint: REVIEW_AGAIN,
-      cause: error,
-    });
   }
 }
 

@@ -121,6 +121,8 @@ export function outcomeText(result: KvRestoreResult, guard: KvRestoreOptions['if
         `a value at the limit can fit in a smaller request: restore it with ${flagText('if')} any`,
       );
   }
+  if (result.deleteCount > 0 && missed.some(({ reason }) => reason === 'too-large'))
+    text += line('', 'so no key was deleted');
   if (missed.length === 0) return text;
   return `${text}PARTIAL: ${missed.length} of ${plural(keyCount, 'key')} not restored\n`;
 }

@@ -1,7 +1,7 @@
 /**
- * The record of a `kv restore`: a file of JSON lines that lists the acknowledged writes, the new leases, and each
- * value before it is deleted or overwritten. Only its owner can read it. Each run that writes appends a header. The record never decides whether a key is written. A run takes only the leases from
- * it, so that keys which shared a lease still do after an interruption.
+ * The record of a `kv restore`: a private file of JSON lines. It lists the acknowledged writes, the new leases, and each
+ * value before it is deleted or overwritten. Each run that writes appends a header. The record never decides whether a key
+ * is written. A run takes only the leases from it, so that keys which shared a lease still do after an interruption.
  */
 import { dirname } from 'node:path';
 import { isThere } from '../../base/fs/directory.ts';

@@ -1,9 +1,11 @@
 /** The options and the inputs that `kv restore` refuses before it writes. */
 import { latin1, showBytes } from '../../base/bytes/order.ts';
 import { CorruptError, type Finding, RefusedError, throwDamage, UsageError } from '../../errors.ts';
-import { knownPrefixOf } from '../../format/kube/registry.ts';
+import { parseRegistryKey } from '../../format/kube/registry.ts';
 import { decodeKubeHead } from '../../format/kube/value.ts';
 import type { State } from '../../state/state.ts';
+import { schemaOfView } from '../../datadir/schema-reader.ts';
+import { hasCorruptAlarm } from '../../store/schema/state.ts';
 import { describePart } from '../../store/schema/origin.ts';
 import { contradiction, flagText } from '../../ui/flags.ts';
 import type { KvRestoreOptions } from './types.ts';
@@ -54,7 +56,7 @@ export function assertUndamaged(finding: Finding | undefined, path: string): voi
 
 /** Throws `kv.incomplete` if the input may lack a key of the prefix, which would then be deleted as an extra one. */
 export function assertComplete(
-  { path, origin }: State,
+  { path, origin, rows }: State,
   prefix: string,
   { isEmpty }: { isEmpty: boolean },
 ): void {
@@ -62,6 +64,7 @@ export function assertComplete(
   const reasons = [
     origin?.isLossy && 'comes from a partial recovery',
     origin?.doubt !== undefined && `is in doubt: ${origin.doubt}`,
+    hasCorruptAlarm(schemaOfView(rows, path)) && 'has the alarm CORRUPT',
     !isCovered && describePart(origin!.prefix!),
     isEmpty && `has no key with the prefix ${showBytes(Buffer.from(prefix))}`,
   ];
@@ -74,8 +77,10 @@ export function assertComplete(
 
 /** Returns whether an API server has stored the key, also under a prefix of its own. `key` is `latin1`. */
 export function isKubeObject(key: string, value: Uint8Array): boolean {
-  if (knownPrefixOf(key) !== undefined) return true;
   const { encoding, apiVersion, creationTimestamp, name } = decodeKubeHead(value);
+  // A registry of services can have a prefix of that name too.
+  const place = parseRegistryKey(key);
+  if (place && (place.kind !== undefined || apiVersion !== undefined || encoding === 'cbor')) return true;
   if (encoding === 'protobuf' || encoding === 'encrypted') return true;
   return apiVersion !== undefined && creationTimestamp !== undefined && key.endsWith(`/${name}`);
 }

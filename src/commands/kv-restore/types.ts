@@ -29,6 +29,8 @@ export interface KvRestoreOptions extends RunOptions, ConnectionOptions, Optiona
    * `unchanged` requires it for writing, and `any` rejects it.
    */
   previewRev?: number | undefined;
+  /** The `previewId` of that dry run. The call fails for another cluster, or for other keys to restore or delete. */
+  previewId?: string | undefined;
   /** Treatment of keys that have a lease. Required if any of them is to be written. */
   leases?: 'recreate' | 'drop' | undefined;
   /** Private file to which the writes, the replaced values and the new leases are appended. Defaults to `kv-restore.jsonl`. */
@@ -134,6 +136,10 @@ export interface KvRestoreResult extends KvRestorePreview, Warned {
   record: string | null;
   /** After a dry run, the `previewRev` for the real run. Null if the condition is `any`. */
   previewRev: number | null;
+  /** After a dry run, the `previewId` for the real run. */
+  previewId: string | null;
+  /** The time that `until` names. */
+  untilAt: string | null;
   /** After a dry run on the command line, the command for the real run. */
   next: string[];
   /** Lines to read before running that command. */

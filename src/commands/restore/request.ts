@@ -87,6 +87,8 @@ export interface RestoreCommandLine {
 export interface RestoreCaller extends Partial<RestoreCommandLine> {
   /** Whether the result is only tried out. The host is then ignored, and authentication is off. Users and roles are kept. */
   isTrial?: boolean;
+  /** Whether the input was chosen in a folder. */
+  isOfFolder?: boolean;
   /** The series to use, of a destination of `backup --follow`. */
   destination?: FollowedFiles | undefined;
   /** Receives the time of the state of such a destination. */

@@ -10,7 +10,7 @@ import { Pacer } from '../../base/work/pacer.ts';
 import { countsAsDamage } from '../../check/outcome.ts';
 import { assertSchema } from '../../check/small-buckets.ts';
 import { RefusedError } from '../../errors.ts';
-import { ALARM_TYPE } from '../../format/proto/rpcpb.ts';
+import { hasCorruptAlarm } from '../../store/schema/state.ts';
 import type { Context } from '../../context.ts';
 import { openDamagedInput } from '../../input/damaged-input.ts';
 import { type OpenedInput, openInput, sharingInputs } from '../../input/input.ts';
@@ -61,7 +61,7 @@ export async function restore(
     followed ??= held.use(await openDestinationRecovery(input, request, sharing));
   const result = await (ignoresHost ? restoreSnapshot : restoreOnHost)(
     input,
-    { ...request, base, followed },
+    { ...request, base, followed, isOfFolder: request.isOfFolder || input !== path },
     sharing,
   );
   // The command prints the result of a dry run before it fails for lack of space.
@@ -74,12 +74,7 @@ async function chooseBackup(path: string, request: RestoreRequest, context: Cont
   const mayBeFolder = isS3Url(path) || isDirectory(path);
   if (!mayBeFolder || request.isCompatible || request.isTrial) return path;
   const { takeNewestBackup } = await import('../../input/newest-backup.ts');
-  const newest = await takeNewestBackup(path, 'restore', context);
-  if (newest === undefined) return path;
-  // Without that option, the restore itself refuses a part.
-  using input = request.acceptLoss ? await openDamagedInput(newest, {}, context) : undefined;
-  if (input) (await import('../../input/parts.ts')).assertNotPart(input);
-  return newest;
+  return (await takeNewestBackup(path, 'restore', context)) ?? path;
 }
 
 async function chooseSources(
@@ -128,6 +123,7 @@ export async function restoreSnapshot(
   await using sharing = sharingInputs(context);
   using own = options.followed ? undefined : await open(path, { walDir: options.sourceWalDir }, sharing);
   const input = own ?? options.followed!.base;
+  if (options.isOfFolder) (await import('../../input/parts.ts')).assertNotPart(input);
   const { includedFolder: folder } = options;
   const files = input.includedFiles;
   options.onIncluded?.(files);
@@ -279,7 +275,7 @@ function assertWhole(path: string, { state }: SnapshotFacts): void {
 }
 
 function assertNoCorruptAlarm(path: string, { state }: SnapshotFacts): void {
-  if (state.alarms.every(({ alarm }) => alarm !== ALARM_TYPE.corrupt)) return;
+  if (!hasCorruptAlarm(state)) return;
   throw new RefusedError('recover.loss', `a value in ${path} may be wrong: alarm CORRUPT is active`, {
     hint: 'use a backup from before the alarm, or pass --accept-loss',
   });

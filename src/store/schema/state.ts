@@ -15,7 +15,7 @@ import { type User, user as userMessage, type Role, role as roleMessage } from '
 import { type JsonObject, parseJson } from '../../format/proto/json-ids.ts';
 import { decodeConfState, decodeMember, isObject, type Member } from '../../format/proto/member-json.ts';
 import type { ConfState } from '../../format/proto/raftpb.ts';
-import { type AlarmMember, alarmMember } from '../../format/proto/rpcpb.ts';
+import { ALARM_TYPE, type AlarmMember, alarmMember } from '../../format/proto/rpcpb.ts';
 import { knownVersion, NEWEST_VERSION, TRAITS, type Traits, type Version } from '../versions.ts';
 import { type BucketName, CLUSTER_VERSION, DOWNGRADE, type MetaField } from './buckets.ts';
 import { decodeOrigin, type Origin, ORIGIN_KEY } from './origin.ts';
@@ -231,3 +231,7 @@ export function schemaVersionOf(state: SchemaState): Version | undefined {
 export function schemaTraitsOf(state: SchemaState): Traits {
   return TRAITS[schemaVersionOf(state) ?? NEWEST_VERSION];
 }
+
+/** Returns whether a member has found that its data differs from that of the others. */
+export const hasCorruptAlarm = ({ alarms }: Pick<SchemaState, 'alarms'>): boolean =>
+  alarms.some(({ alarm }) => alarm === ALARM_TYPE.corrupt);

@@ -20,7 +20,7 @@ const TESTS = flagEffectTests(
     compact: [DRY, '--compact 15', /compacted the history at revision 15/],
     delete: [DRY, '--delete key1', /deleted the key "key1"/],
     'delete-prefix': [DRY, '--delete-prefix key', /with the prefix "key"/],
-    'keep-prefix': ['edit backup.db --delete key1 --dry-run', '--keep-prefix leased', /kept only 2 keys/],
+    'keep-prefix': ['edit backup.db --dry-run', '--keep-prefix leased', /kept only 2 keys/],
     disarm: ['edit backup.db --compact --dry-run', '--disarm', /no alarm is active/],
     'revoke-lease': [DRY, '--revoke-lease 6155a1fc06338611', /revoked lease/],
     auth: [DRY, '--auth disable', /authentication is already disabled/],

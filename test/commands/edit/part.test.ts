@@ -25,7 +25,7 @@ test('a part has no byte of another key, of the history, or of an earlier edit',
     sealed(buildDatabase({ records, buckets: { lease: [leaseRow(7n), leaseRow(8n)] } })),
   );
   await folder.run('edit all.db --delete SECRET-1 -o edited.db');
-  await folder.runKeeping('edit edited.db --delete SECRET-2 --keep-prefix app/ -o part.db', {
+  await folder.runKeeping('edit edited.db --keep-prefix app/ -o part.db', {
     outputs: ['part.db'],
   });
   assert.ok(!folder.read('part.db').includes('SECRET'));
@@ -99,8 +99,9 @@ test('a folder never stands for a compressed part', async (t) => {
     'restore nightly --data-dir new',
     'restore nightly --data-dir new --accept-loss',
     'drill nightly',
+    'drill nightly --accept-loss',
   ])
-    assert.match((await folder.runKeeping(line, { exitCode: 4 })).stderr, /prefix "leased"/);
+    assert.match((await folder.runKeeping(line, { exitCode: 4 })).stderr, /cannot stand for its folder/);
   assert.equal((await readJson(folder, 'verify nightly --max-age 1d', 1)).verdict, 'too-old');
 });
 
@@ -113,8 +114,8 @@ failureTests('edit', [
   },
   { when: 'an empty prefix', line: 'backup.db --keep-prefix= -o out.db', exitCode: 2, code: 'usage' },
   {
-    when: 'a password for a part',
-    line: 'backup.db --keep-prefix key --password root -o out.db',
+    when: 'a deletion in a part',
+    line: 'backup.db --keep-prefix key --delete key1 -o out.db',
     exitCode: 2,
     code: 'usage',
   },

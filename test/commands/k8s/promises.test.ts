@@ -192,8 +192,8 @@ test('puts a definition where kubectl apply does not read it, also if it is sele
   const needed = await extract(path, { kind: 'wg', name: 'w' });
   assert.deepEqual(Object.keys(needed.files), ['10_widgets.example.com_a_w.yaml', definition]);
   assert.deepEqual(
-    needed.next.map((command) => /kubectl (?:create|wait|apply --server-side)/.exec(command)?.[0]),
-    ['kubectl create', 'kubectl wait', 'kubectl apply --server-side'],
+    needed.next.map((command) => /kubectl (?:create|wait|apply --server-side|patch)/.exec(command)?.[0]),
+    ['kubectl create', 'kubectl wait', 'kubectl apply --server-side', 'kubectl patch'],
   );
   const selected = await extract(path, { kind: 'crd' });
   assert.deepEqual(Object.keys(selected.files), [definition]);

@@ -36,6 +36,12 @@ const TESTS = flagEffectTests(
       serveEmpty,
     ],
     'delete-extra': [`${LINE} --prefix`, '--delete-extra', /needs --preview-rev/],
+    'preview-id': [
+      'kv restore backup.db key1 --endpoints $PLACE',
+      '--preview-id 0',
+      /another cluster/,
+      serveEmpty,
+    ],
     leases: ['kv restore backup.db leased1 --endpoints $PLACE', '--leases drop', /^exit 0/, serveEmpty],
     record: [
       'kv restore backup.db key1 --endpoints $PLACE',

@@ -9,6 +9,7 @@ import { plainContext } from '../../../src/context.ts';
 import { kvRestore } from '../../../src/commands/kv-restore/kv-restore.ts';
 import type { KvRestoreOptions, KvRestoreResult } from '../../../src/commands/kv-restore/types.ts';
 import { RestoreRecord } from '../../../src/commands/kv-restore/record.ts';
+import { ALARM_TYPE, alarmMember } from '../../../src/format/proto/rpcpb.ts';
 import { API } from '../../../src/rpc/api.ts';
 import { runProgram } from '../../cli/program.ts';
 import { buildDatabase, put, sealed } from '../../store/database-builder.ts';
@@ -183,7 +184,7 @@ test('prints no password in the command of a dry run', async () => {
   ]) {
     const { stdout } = await keys.run('--dry-run', '-w', 'json', ...login);
     const { next, previewRev } = JSON.parse(stdout) as KvRestoreResult;
-    assert.ok(next[0]!.endsWith(`--user root --preview-rev ${previewRev}`), next[0]);
+    assert.ok(next[0]!.includes(`--user root --preview-rev ${previewRev} `), next[0]);
     assert.doesNotMatch(stdout, /secret/);
   }
 });
@@ -482,10 +483,17 @@ test('deletes nothing if the input may lack keys', async (t) => {
   await files.run('edit backup.db --keep-prefix key1 -o part.db');
   files.write('damaged.db', zeroing(5)(files.read('backup.db')));
   await files.run('recover damaged.db -o partial.db', 3);
+  const alarm = [
+    [alarmMember.encode({ memberId: 1n, alarm: ALARM_TYPE.corrupt }), new Uint8Array()],
+  ] as const;
+  files.write('alarm.db', sealed(buildDatabase({ records: [put(2, 'key1')], buckets: { alarm } })));
+  await files.run('edit alarm.db --keep-prefix key -o alarm-part.db');
   const flags = `--prefix --delete-extra --preview-rev ${await new Keys({}).set('a', '1')} --endpoints ${endpoint}`;
   for (const [operands, exitCode, reason] of [
     ['part.db key', 4, /nothing was deleted.*only the keys/],
     ['partial.db key', 4, /nothing was deleted.*partial recovery/],
+    ['alarm.db key', 4, /nothing was deleted.*CORRUPT/],
+    ['alarm-part.db key', 4, /nothing was deleted.*CORRUPT/],
     ['backup.db key-', 4, /nothing was deleted.*no key with/],
     ['damaged.db key', 3, /damaged|SHA-256/],
     ['backup.db ', 2, /not empty/],
@@ -505,7 +513,8 @@ test('neither moves nor deletes Kubernetes objects, under any prefix', async () 
   for (const value of [object, 'k8s\0', 'k8s:enc:aescbc:v1:key:'])
     await assert.rejects(new Keys({ a: value }).restore({ toPrefix: 'copy/' }), { code: 'kv.kubernetes' });
   const keys = new Keys({ plain: '1' });
-  await assert.rejects(keys.restore({ toPrefix: '/registry/x/' }), { code: 'kv.kubernetes' });
+  await assert.rejects(keys.restore({ toPrefix: '/registry/pods/shop/' }), { code: 'kv.kubernetes' });
+  assert.ok((await keys.restore({ toPrefix: '/registry/user-service/' })).complete);
   const previewRev = await keys.set('a', object);
   await assert.rejects(keys.restore({ deleteExtra: true, previewRev }), { code: 'kv.kubernetes' });
   assert.deepEqual(await keys.live(), { a: object });
@@ -525,4 +534,35 @@ test('restores a range without its end', async () => {
     keys.record,
   ]);
   assert.deepEqual(await keys.live(), { b: '2', c: '3' });
+});
+
+test('the printed command changes nothing if the input or the cluster is not the reviewed one', async (t) => {
+  const keys = new Keys({ a: 'reviewed' });
+  await keys.set('listed', '1');
+  const command = lastLine((await keys.run('--delete-extra', '--dry-run')).stdout);
+  // Another cluster with the same id and a higher revision, as after a restore by etcdutl.
+  const other = await serveInChild(t, flagsAt(join(scratch(t), 'data'), '--no-lock'));
+  const twin = new Client({ endpoints: [other.endpoint] });
+  t.after(() => twin.close());
+  const key = Buffer.from(`${keys.prefix}unlisted`);
+  await twin.call('Put', { key });
+  for (let left = Number(/--preview-rev (\d+)/.exec(command)![1]); left > 0; left--)
+    await twin.call('Put', { key: Buffer.from('filler') });
+  runPrinted(command.replace(endpoint, other.endpoint), folder, 4);
+  assert.equal((await twin.call('Range', prefixRange(keys.prefix))).count, 1);
+  assert.equal((await twin.call('Range', { key })).count, 1);
+
+  writeFileSync(keys.backup, buildDatabase({ records: [put(2, `${keys.prefix}a`, { value: 'replaced' })] }));
+  runPrinted(command, folder, 4);
+  assert.deepEqual(await keys.live(), { listed: '1' });
+});
+
+test('deletes nothing if a value could not be written', async () => {
+  const keys = new Keys({ renamed: 'x'.repeat(REQUEST_BYTES_MAX + 1) });
+  const { stdout, exitCode } = await keys.run(
+    '--delete-extra',
+    `--preview-rev=${await keys.set('old', '1')}`,
+  );
+  assert.match(stdout, /no key was deleted/);
+  assert.deepEqual([exitCode, await keys.live()], [1, { old: '1' }]);
 });
