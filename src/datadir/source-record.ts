@@ -25,7 +25,7 @@ export interface SourceRecord {
 }
 
 export const encodeSourceRecord = (record: SourceRecord): Buffer =>
-  Buffer.from(`${JSON.stringify(record)}\n`);
+  Buffer.from(`${JSON.stringify({ version: VERSION, ...record })}\n`);
 
 /** Returns undefined if there is no such file. Throws `format.newer`, `restore.record` and `io.` errors. */
 export function readSourceRecord(path: string): SourceRecord | undefined {

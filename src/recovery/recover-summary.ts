@@ -195,12 +195,11 @@ function describeLostPages(losses: readonly Loss[]): string[] {
 }
 
 function describeWalEnds({ endedCount, voterCount, committedIndex }: WalEnds): string {
-  const where =
-    committedIndex === undefined ? 'here' : `at entry ${committedIndex}, apart from uncommitted entries`;
-  if (endedCount === 0) return `no WAL of a voter is known to end ${where}`;
-  const voters = `${endedCount} of ${plural(voterCount, 'voter')}`;
-  if (endedCount !== 1) return `the WALs of ${voters} end ${where}`;
-  return `the WAL of ${voterCount === 1 ? 'the only voter' : voters} ends ${where}`;
+  const voters = voterCount === 1 ? 'the only voter' : `${endedCount} of ${voterCount} voters`;
+  if (committedIndex !== undefined)
+    return `the last commit is entry ${committedIndex} for ${endedCount === 0 ? 'no known voter' : voters}`;
+  if (endedCount === 0) return 'no WAL of a voter is known to end here';
+  return endedCount === 1 ? `the WAL of ${voters} ends here` : `the WALs of ${voters} end here`;
 }
 
 /** Returns whether `--keep-tail` would avoid every loss. */

@@ -8,7 +8,7 @@ import { scratch } from '../support/scratch.ts';
 import { HANG_MS } from '../support/tier.ts';
 import { until } from '../support/wait.ts';
 import { ask, BUILT_VERSIONS, getAll, hashKv, skipReason, type Target } from './etcd.ts';
-import { type Host, newHosts, Runbook } from './runbook-hosts.ts';
+import { BY_HAND, editNewest, type Host, newHosts, Runbook } from './runbook-hosts.ts';
 
 const DELETABLE_COUNT = 5000;
 const TXN_OPS_MAX = 125;
@@ -87,8 +87,8 @@ class Writer {
 interface Procedure {
   /** Causes the disaster, and returns the token of a client that can still write. */
   cause(host: Host): Promise<string>;
-  /** Blocks for every host, and then for one. */
-  blocks: [stop: string, edit: string];
+  /** The block with the edit. */
+  block: string;
   args: string[];
   /** Login after the runbook, and the password that the operator types. */
   user?: string;
@@ -98,7 +98,7 @@ interface Procedure {
 const PROCEDURES: Record<string, Procedure> = {
   nospace: {
     args: ['--quota-backend-bytes=4000000'],
-    blocks: ['3a', '4a 5a'],
+    block: '3a',
     async cause(host) {
       const event = { key: base64('/registry/events/e'), value: base64('x'.repeat(200_000)) };
       while (!(await ask(host.etcd, ['alarm', 'list'])).stdout.includes('NOSPACE'))
@@ -108,7 +108,7 @@ const PROCEDURES: Record<string, Procedure> = {
   },
   'lost-root-password': {
     args: ['--bcrypt-cost=4'],
-    blocks: ['1a', '2a 3a'],
+    block: '1a',
     user: 'root:new-secret',
     input: 'new-secret\n',
     async cause(host) {
@@ -186,7 +186,7 @@ for (const version of BUILT_VERSIONS) {
     for (const [name, procedure] of Object.entries(PROCEDURES)) {
       for (const [ending, end] of Object.entries(ENDINGS)) {
         test(`agree and keep every acknowledged write if they ${ending} for ${name}`, async (t) => {
-          const { blocks, args, user, input = '' } = procedure;
+          const { block, args, user, input = '' } = procedure;
           const book = new Runbook(name);
           const hosts = await newHosts(scratch(t), ['a', 'b', 'c']);
           for (const host of hosts) {
@@ -202,20 +202,19 @@ for (const version of BUILT_VERSIONS) {
             await writeDeletable(hosts[0]!);
             writer = new Writer(hosts, await procedure.cause(hosts[0]!));
             for (const host of hosts) await writer.progress(host);
-            await end((host) => book.run(blocks[0], [host]), hosts, writer);
+            await end((host) => BY_HAND.run('1a', [host]), hosts, writer);
             await writer.stop();
 
-            await book.run(blocks[1], hosts.slice(0, 1), { input });
+            await editNewest(book, block, hosts[0]!, input);
             const compared = readFileSync(join(hosts[0]!.home, 'compare.txt'), 'utf8');
             assert.match(
               compared,
               /^ {2}1 .*\n +its WAL contains every acknowledged write: 3 of 3 voters were compared$/m,
             );
-            const restoring = new Runbook('all-members-gone');
             for (const { variables } of hosts)
               Object.assign(variables, { BACKUP: 'edited.db', ...(user && { ETCDCTL_USER: user }) });
-            await restoring.run('3a', hosts.slice(0, 1));
-            await restoring.run('4a', hosts);
+            await BY_HAND.run('3a', hosts.slice(0, 1));
+            await BY_HAND.run('4a', hosts);
             await replaceMember(hosts, user);
             await assertAgree(
               hosts.map(({ etcd }) => ({ ...etcd, ...(user && { user }) })),

@@ -228,7 +228,7 @@ export class Runbook {
         this.#blocks.set(`${Number.parseInt(section)}${String.fromCharCode(97 + i)}`, script!);
     }
     this.#unused = new Set(this.#blocks.keys());
-    this.#symptoms = /^```text\n(.*?)\n```$/ms.exec(text)![1]!.split('\n');
+    this.#symptoms = /^```text\n(.*?)\n```$/ms.exec(text)?.[1]!.split('\n') ?? [];
   }
 
   /** Records the symptoms that occur in the output of etcd or its tools. Fails if there is none. */
@@ -238,18 +238,21 @@ export class Runbook {
     this.#symptoms = left;
   }
 
+  /** Returns the script of a block. */
+  read(name: string): string {
+    const script = this.#blocks.get(name);
+    assert.ok(script, `there is no block ${name}`);
+    this.#unused.delete(name);
+    return script;
+  }
+
   /** Runs blocks in one shell on each host, on all hosts at once. The shell must exit with `code`. */
   async run(
     names: string,
     hosts: readonly Host[],
     { code = 0, input = '', edit = (script: string): string => script } = {},
   ): Promise<void> {
-    const scripts = names.split(' ').map((name) => {
-      const script = this.#blocks.get(name);
-      assert.ok(script, `there is no block ${name}`);
-      this.#unused.delete(name);
-      return script;
-    });
+    const scripts = names.split(' ').map((name) => this.read(name));
     // The blocks share their variables. `set -e` ignores a failure in an && list, so each line is checked.
     const script = edit(scripts.join('')).replaceAll(/^(?!#).* && .*$/gm, '$& || exit');
     for (const result of await Promise.all(hosts.map((host) => host.shell(script, input))))
@@ -259,4 +262,12 @@ export class Runbook {
   assertCovered(): void {
     assert.deepEqual({ blocks: [...this.#unused], symptoms: this.#symptoms }, { blocks: [], symptoms: [] });
   }
+}
+
+/** The steps that the runbooks share. */
+export const BY_HAND = new Runbook('hosts');
+
+/** Runs a block of a runbook after the step that finds the newest member. */
+export function editNewest(book: Runbook, block: string, host: Host, input = ''): Promise<void> {
+  return book.run(block, [host], { input, edit: (script) => BY_HAND.read('2a') + script });
 }

@@ -15,7 +15,7 @@ import { scratch } from '../support/scratch.ts';
 import { ask, endpointStatus, etcdctl, getAll, runLoad, skipReason, snapshotSave } from './etcd.ts';
 import type { Target } from './etcd.ts';
 import { databaseIn, restoreSingle, untilStorageVersion } from './healthy.ts';
-import { type Host, newHosts, Runbook, RUNBOOKS } from './runbook-hosts.ts';
+import { BY_HAND, editNewest, type Host, newHosts, Runbook, RUNBOOKS } from './runbook-hosts.ts';
 
 /** Offsets in a meta page. */
 const META = { pageSize: 24, root: 32 };
@@ -87,12 +87,11 @@ const garble = (text: string) => (bytes: Buffer) => {
   return bytes.fill('?', offset, offset + 1);
 };
 
-/** Runs the last steps of "All members are gone", with which other runbooks end. `flags` are added to `restore`. */
+/** Runs the last steps by hand, with which most runbooks end. `flags` are added to `restore`. */
 async function restoreByHand(hosts: Hosts, backup: string, flags = ''): Promise<void> {
-  const book = new Runbook('all-members-gone');
   hosts[0].variables['BACKUP'] = backup;
-  await book.run('3a', [hosts[0]], { edit: (script) => script.replace('--all-members', `${flags} $&`) });
-  await book.run('4a', hosts);
+  await BY_HAND.run('3a', [hosts[0]], { edit: (script) => script.replace('--all-members', `${flags} $&`) });
+  await BY_HAND.run('4a', hosts);
 }
 
 async function quorumLost(book: Runbook, hosts: Hosts): Promise<void> {
@@ -108,8 +107,8 @@ async function quorumLost(book: Runbook, hosts: Hosts): Promise<void> {
   }
   book.observe(status);
 
-  await book.run('1a', hosts);
-  await book.run('2a', [survivor]);
+  await BY_HAND.run('1a', hosts);
+  await book.run('1a', [survivor]);
   await restoreByHand(hosts, 'rescued.db');
   await assertServes(
     hosts.map((host) => host.etcd),
@@ -127,9 +126,9 @@ async function allMembersGone(book: Runbook, hosts: Hosts): Promise<void> {
   book.observe(await fail(first, 'etcdctl get key --dial-timeout 1s --command-timeout 1s'));
   const restore = async (started: readonly Host[]): Promise<void> => {
     await book.run('1a', [first]);
-    await book.run('2a', hosts);
-    await book.run('3a', [first]);
-    await book.run('4a', started);
+    await BY_HAND.run('1a', hosts);
+    await BY_HAND.run('3a', [first]);
+    await BY_HAND.run('4a', started);
   };
   await restore(hosts);
   for (const host of hosts) await ask(host.etcd, ['put', 'only in the first restore', '1']);
@@ -140,7 +139,7 @@ async function allMembersGone(book: Runbook, hosts: Hosts): Promise<void> {
   assert.ok((await getAll(first.etcd)).header.revision > before.revision);
   await stale.runUntil('cluster ID mismatch');
   await assertServes([first.etcd, second.etcd], keys);
-  await book.run('4a', [stale]);
+  await BY_HAND.run('4a', [stale]);
   await assertServes([stale.etcd], keys);
 }
 
@@ -232,7 +231,8 @@ async function noSpace(book: Runbook, [host]: Hosts): Promise<void> {
   });
 
   assert.match(await fail(host, fill), /database space exceeded/);
-  await book.run('3a 4a 5a', [host]);
+  await BY_HAND.run('1a', [host]);
+  await editNewest(book, '3a', host);
   await restoreByHand([host], 'edited.db');
   const kept = Object.entries(keys).filter(([key]) => !key.startsWith('/registry/events/'));
   await assertServes([host.etcd], Object.fromEntries(kept));
@@ -284,8 +284,8 @@ async function failedUpgrade(book: Runbook, hosts: Hosts): Promise<void> {
   install('3.5');
   book.observe(await first.failToStart());
 
-  await book.run('1a', hosts);
-  await book.run('2a', [first]);
+  await BY_HAND.run('1a', hosts);
+  await book.run('1a', [first]);
   await restoreByHand(hosts, 'stopped.db', '--target-version 3.5');
   await assertServes(
     hosts.map((host) => host.etcd),
@@ -302,7 +302,8 @@ async function lostRootPassword(book: Runbook, [host]: Hosts): Promise<void> {
 
   // The second run finds the files of the first.
   for (const password of ['other', 'new-secret']) {
-    await book.run('1a 2a 3a', [host], { input: `${password}\n` });
+    await BY_HAND.run('1a', [host]);
+    await editNewest(book, '1a', host, `${password}\n`);
     host.variables['ETCDCTL_USER'] = `root:${password}`;
     await restoreByHand([host], 'edited.db');
     delete host.variables['ETCDCTL_USER'];
@@ -335,8 +336,10 @@ async function noValidBackup(book: Runbook, [host]: Hosts): Promise<void> {
   book.observe(await fail(host, 'etcdutl snapshot restore backups/cut.db --data-dir try-1'));
   book.observe(await fail(host, 'etcdutl snapshot restore backups/flipped.db --data-dir try-2'));
 
-  await book.run('1a', [host]);
-  await book.run('2a', [host], { code: 3 });
+  await BY_HAND.run('1a', [host]);
+  const edit = (script: string): string =>
+    script.replace('/var/lib/etcd /var/backups/etcd', '"$DATA_DIR" "$BACKUPS"');
+  await book.run('1a', [host], { code: 3, edit });
   await restoreByHand([host], 'rescued.db');
   await assertServes([host.etcd], keys);
 }

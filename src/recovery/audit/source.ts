@@ -97,7 +97,7 @@ async function* followLinks(
   if (last && !isCommitted(last, audit)) {
     if (!audit.claim.keepTail) return `entry ${audit.result.index} is not known to be committed`;
     const committedIndex = Math.max(source.index, lastCommitted(last, audit));
-    yield { limit: 'it includes entries that are not known to be committed', committedIndex };
+    yield { limit: 'the result includes writes that may be uncommitted', committedIndex };
   }
   return (await findHistoryDoubt(links, source, audit)) ?? (yield* replayAndCompare(links, source, audit));
 }

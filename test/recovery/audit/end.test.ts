@@ -187,8 +187,8 @@ test('counts the voters at the last committed entry if only the leader holds the
   const dataDirs = await Promise.all(members.map((member) => member.directory({ clusterId: 1n, commit })));
   assert.equal(
     describeVerdict(await recover(dataDirs, { keepTail: true }, plainContext())),
-    `CONSISTENT up to revision 5 (the WALs of 3 of 3 voters end at entry ${commit}, apart from uncommitted entries; ` +
-      'it includes entries that are not known to be committed)',
+    `CONSISTENT up to revision 5 (the last commit is entry ${commit} for 3 of 3 voters; ` +
+      'the result includes writes that may be uncommitted)',
   );
 });
 

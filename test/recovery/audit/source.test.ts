@@ -156,7 +156,7 @@ test('does not take a tail for committed because it removes the other voter', as
     plainContext(),
   );
   assert.equal(verdict, 'CONSISTENT with limits');
-  assert.match(limits.join(), /not known to be committed/);
+  assert.match(limits.join(), /may be uncommitted/);
 });
 
 test('does not dismiss a database with later roles because the WAL of an abandoned branch contradicts it', async (t) => {
