@@ -81,7 +81,7 @@ export type { K8sExtractOptions, K8sExtractResult } from './commands/k8s/extract
 export { k8sGet } from './commands/k8s/get-command.ts';
 export type { K8sGetItem, K8sGetOptions } from './commands/k8s/get.ts';
 export type { DeletedObject, Incident } from './commands/k8s/incidents.ts';
-export type { Difference } from './commands/k8s/differences.ts';
+export type { LostPart } from './commands/k8s/differences.ts';
 export type { RangeDeletion } from './commands/k8s/range-deletions.ts';
 export { k8sServe, type K8sServer } from './commands/k8s/serve-command.ts';
 export type { K8sServeOptions } from './commands/k8s/serve.ts';

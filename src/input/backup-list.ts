@@ -38,7 +38,7 @@ import {
 } from '../backups/layouts.ts';
 import { locate } from './location.ts';
 import { isLocalDirectory } from './operand.ts';
-import { skipParts } from './parts.ts';
+import { findParts } from './parts.ts';
 import { isS3Url } from './s3/url.ts';
 
 export interface ListOptions {
@@ -156,7 +156,10 @@ export async function listFolderBackups(
   const isExcluded = await loadMatcher(options.exclude);
   const list: BackupList = { path: folder.path, isFolder: true, backups: [], skipped: [] };
   await addFolder(list, folder, [], { isExcluded, options, context, listings: new Map(), added: new Map() });
-  return withNewest(skipParts(list), options.newest ?? Infinity);
+  const parts = findParts(list.backups.map(({ path }) => path));
+  for (const [path, reason] of parts) list.skipped.push({ path, reason, isKnown: true });
+  list.backups = list.backups.filter(({ path }) => !parts.has(path));
+  return withNewest(list, options.newest ?? Infinity);
 }
 
 /** Returns the list of an operand that cannot be listed. Throws the error again if it concerns the whole run. */

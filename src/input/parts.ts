@@ -5,7 +5,6 @@ import { isFile } from '../base/fs/directory.ts';
 import { readSchemaLeniently } from '../datadir/schema-reader.ts';
 import { RefusedError, ToolError } from '../errors.ts';
 import { describePart, findPartPrefix } from '../store/schema/origin.ts';
-import type { BackupList } from './backup-list.ts';
 
 /** Returns undefined for any other file, also for one that is packed, remote or unreadable. */
 function readPartPrefix(path: string): string | undefined {
@@ -17,16 +16,14 @@ function readPartPrefix(path: string): string | undefined {
   }
 }
 
-/** Moves the parts among other backups to the skipped files. A packed part is found only by {@link assertNotPart}. */
-export function skipParts(list: BackupList): BackupList {
-  const skipped = list.backups.flatMap(({ path }) => {
+/** Returns the parts that lie among other backups, each with its limit. A packed one is found only by {@link assertNotPart}. */
+export function findParts(paths: readonly string[]): Map<string, string> {
+  const parts = new Map<string, string>();
+  for (const path of paths) {
     const prefix = parseBackupName(basename(path)) ? undefined : readPartPrefix(path);
-    return prefix === undefined ? [] : { path, reason: `it ${describePart(prefix)}`, isKnown: true };
-  });
-  if (skipped.length === list.backups.length) return list;
-  const paths = new Set(skipped.map(({ path }) => path));
-  const backups = list.backups.filter(({ path }) => !paths.has(path));
-  return { ...list, backups, skipped: [...list.skipped, ...skipped] };
+    if (prefix !== undefined) parts.set(path, `it ${describePart(prefix)}`);
+  }
+  return parts.size === paths.length ? new Map() : parts;
 }
 
 /** Throws `backup.choice` if the backup that was chosen in a folder is a part. `path` is its unpacked file. */

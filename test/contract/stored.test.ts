@@ -138,7 +138,7 @@ for (const release of RELEASES) {
         await assertContent(pathOf(`${name}.db`), name);
         const flags = ['--all-members', join(scratch(t), 'out'), '--dry-run', '--accept-loss'];
         const result = await runJson('restore', pathOf(`${name}.db`), ...flags);
-        assert.deepEqual(result.origin, { ...origin, doubt: null });
+        assert.deepEqual(result.origin, { ...origin, doubt: null, prefix: null });
       }
     });
 

@@ -166,6 +166,7 @@ describe('selects the entries to apply', () => {
         lastIndex: situation.entries.at(-1)?.index ?? 0,
         revisionBefore: 2,
         revision: 2 + count,
+        live: { keyCount: 1 + count, leasedKeyCount: 0 },
       });
       assert.equal(indexOf(overlay.get('meta', text('consistent_index'))!, 'consistent_index'), to);
     });

@@ -24,7 +24,7 @@ async function runOnLaterOrigin(folder: string): Promise<{ dataDir: string; back
   const later = join(folder, 'later.db');
   const dataDir = join(folder, 'data');
   const backup = join(folder, 'backup.db');
-  const change = resealed(replacing('"command":"edit"', '"version":     2'));
+  const change = resealed(replacing('"command":"edit"', '"version":     3'));
   writeFileSync(later, change(readFixture('stored/0.2.0/origin-edit.db')));
   const ports = await freeMemberPorts();
   await succeeded(

@@ -32,13 +32,13 @@ async function assertNeedsNewer(words: string[], exitCode: number): Promise<void
 }
 
 /** Returns a sound backup whose origin record has `marker` in place of its first field. */
-function withLaterOrigin(t: TestContext, marker = '"version":     2'): string {
+function withLaterOrigin(t: TestContext, marker = '"version":     3'): string {
   const change = resealed(replacing('"command":"edit"', marker));
   return save(t, 'later.db', change(readFixture(`${STORED}/origin-edit.db`)));
 }
 
 test('a later origin record is a doubt, which --accept-loss overrides', async (t) => {
-  for (const marker of ['"version":     2', '"version":"next"']) {
+  for (const marker of ['"version":     3', '"version":"next"']) {
     const [path, out] = [withLaterOrigin(t, marker), join(scratch(t), 'out')];
     await assertNeedsNewer(['verify', path], 0);
     await assertNeedsNewer(['recover', path], 3);

@@ -4,17 +4,17 @@ import type { JsonObject } from '../../format/proto/json-ids.ts';
 import type { StoredObject } from '../../inspect/kube/objects.ts';
 
 /** A part of an object that does not come back with its manifest. */
-export interface Difference {
+export interface LostPart {
   /** The key in etcd. */
   key: string;
   /** `addresses` are assigned anew, and `tokens` stay invalid. The `owners` and the `status` are dropped. */
   part: 'addresses' | 'tokens' | 'owners' | 'status';
   /** The old addresses, the owners, or the fields of the status. */
-  before: string[];
+  oldValues: string[];
 }
 
 /** The consequence of each difference, for the operator. */
-export const DIFFERENCE_TEXTS: Readonly<Record<Difference['part'], string>> = {
+export const DIFFERENCE_TEXTS: Readonly<Record<LostPart['part'], string>> = {
   addresses: 'a Service gets new addresses, unless you put its clusterIP into the manifest',
   tokens:
     'the old tokens of a ServiceAccount stay invalid, so restart the Pods and renew the logins that use them',
@@ -25,21 +25,21 @@ export const DIFFERENCE_TEXTS: Readonly<Record<Difference['part'], string>> = {
 export function listDifferences(
   object: JsonObject,
   { key, place: { kind } }: Pick<StoredObject, 'key' | 'place'>,
-): Difference[] {
+): LostPart[] {
   const isToken = kind === 'Secret' && object['type'] === 'kubernetes.io/service-account-token';
   const owners = itemsAt(object, 'metadata.ownerReferences');
-  const candidates: Difference[] = [
-    { key, part: 'addresses', before: kind === 'Service' ? listAddresses(object) : [] },
+  const candidates: LostPart[] = [
+    { key, part: 'addresses', oldValues: kind === 'Service' ? listAddresses(object) : [] },
     {
       key,
       part: 'owners',
-      before: owners.map((owner) => `${textAt(owner, 'kind')}/${textAt(owner, 'name')}`),
+      oldValues: owners.map((owner) => `${textAt(owner, 'kind')}/${textAt(owner, 'name')}`),
     },
     // The cluster has a controller for the status of each built-in kind.
-    { key, part: 'status', before: kind === undefined ? Object.keys(membersOf(object['status'])) : [] },
+    { key, part: 'status', oldValues: kind === undefined ? Object.keys(membersOf(object['status'])) : [] },
   ];
-  const differences = candidates.filter(({ before }) => before.length > 0);
-  if (isToken || kind === 'ServiceAccount') differences.push({ key, part: 'tokens', before: [] });
+  const differences = candidates.filter(({ oldValues }) => oldValues.length > 0);
+  if (isToken || kind === 'ServiceAccount') differences.push({ key, part: 'tokens', oldValues: [] });
   return differences;
 }
 

@@ -11,7 +11,7 @@ import { dataLine, hintLines, labeledLine, nextStepLines, stepLines } from '../.
 import { SHARED_FLAGS } from '../../ui/shared-flags.ts';
 import { describeNothing, describeUnknownFields } from './absent-print.ts';
 import { AS_EXTRACT, planApplySteps } from './apply-steps.ts';
-import { type Difference, DIFFERENCE_TEXTS } from './differences.ts';
+import { type LostPart, DIFFERENCE_TEXTS } from './differences.ts';
 import type { K8sExtractResult } from './extract.ts';
 import {
   MISSING_FROM_FLAG,
@@ -131,13 +131,13 @@ function extractText(result: K8sExtractResult, { flags }: CommandCall<typeof FLA
 /** Number of objects that are named for each kind of difference. */
 const DIFFERENCES_SHOWN = 3;
 
-function differenceLines(differences: readonly Difference[]): string {
+function differenceLines(differences: readonly LostPart[]): string {
   let text = '';
   for (const [part, consequence] of Object.entries(DIFFERENCE_TEXTS)) {
     const all = differences.filter((difference) => difference.part === part);
     if (all.length > 0) text += labeledLine(part, `${consequence}:`);
-    for (const { key, before } of all.slice(0, DIFFERENCES_SHOWN))
-      text += dataLine('', `  ${key}${before.length > 0 ? ` had ${before.join(', ')}` : ''}`);
+    for (const { key, oldValues } of all.slice(0, DIFFERENCES_SHOWN))
+      text += dataLine('', `  ${key}${oldValues.length > 0 ? ` had ${oldValues.join(', ')}` : ''}`);
     if (all.length > DIFFERENCES_SHOWN)
       text += dataLine('', `  and ${all.length - DIFFERENCES_SHOWN} more, which -w json lists`);
   }

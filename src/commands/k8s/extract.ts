@@ -12,7 +12,7 @@ import { type Deletions, findDeletions } from './absence.ts';
 import { planApplySteps } from './apply-steps.ts';
 import { readCatalog } from './catalog.ts';
 import { type DeletedKey, findDeletedKeys } from './deleted-keys.ts';
-import type { Difference } from './differences.ts';
+import type { LostPart } from './differences.ts';
 import { readObjects } from './input.ts';
 import { type LeftOut, ManifestWriter } from './manifest-writer.ts';
 import { type Comparison, type MissingOptions, readCompared } from './missing-keys.ts';
@@ -61,7 +61,7 @@ export interface K8sExtractResult extends Warned {
   /** Number of templates in the folder `managers`, whose patches put the stored `managedFields` back after the apply. */
   managersFileCount: number;
   /** The parts that do not come back if the object is created again. Set only with `applyReady`. */
-  differences: readonly Difference[];
+  differences: readonly LostPart[];
   /** Number of manifests of objects that Helm manages. */
   helmObjectCount: number;
   /** Retained volumes that the extracted claims refer to. */

@@ -14,7 +14,7 @@ import { applyReady, reasonToLeaveOut } from './apply-ready.ts';
 import { MANAGERS_FOLDER, MANAGERS_SUFFIX, PREREQUISITE_FOLDERS } from './apply-steps.ts';
 import { DEFINITIONS_FOLDER } from './catalog.ts';
 import type { DeletedKey } from './deleted-keys.ts';
-import { type Difference, listDifferences } from './differences.ts';
+import { type LostPart, listDifferences } from './differences.ts';
 import { createExtractTemplate } from './managers-template.ts';
 import { manifestName } from './manifest-name.ts';
 import { NAMESPACES_FOLDER, VOLUMES_FOLDER } from './missing-keys.ts';
@@ -59,7 +59,7 @@ export class ManifestWriter {
   readonly unknownFields = new Set<string>();
   readonly definitions: string[] = [];
   readonly keptVolumes = new Set<string>();
-  readonly differences: Difference[] = [];
+  readonly differences: LostPart[] = [];
   prerequisiteCount = 0;
   managersFileCount = 0;
   helmObjectCount = 0;

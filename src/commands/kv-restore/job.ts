@@ -17,7 +17,7 @@ export interface Job extends KeySource {
 }
 
 /** A job that is being written. */
-export interface Run extends Job {
+export interface RunningJob extends Job {
   plan: Plan;
   record: RestoreRecord;
   report: KvRestoreResult;

@@ -26,10 +26,10 @@ import { selectRange } from '../../ui/key-range.ts';
 import { assertPointFor, readUntil } from '../../ui/until.ts';
 import { isAsInSource, isWrite, makePlan, nameKey } from './plan.ts';
 import { RestoreRecord } from './record.ts';
-import { identifyPreview, refuseReview } from './review.ts';
+import { checkReview } from './review.ts';
 import { listExtraKeys } from './extra-keys.ts';
-import type { Job, Run } from './job.ts';
-import { assertComplete, assertPlainKey, assertPrefixes, assertUndamaged, readGuard } from './refusals.ts';
+import type { Job, RunningJob } from './job.ts';
+import { assertComplete, assertPlainKey, assertPrefixes, assertNoDamage, readGuard } from './refusals.ts';
 import { splitIntoBatches, type KeySource, readBatch } from './source.ts';
 import type { KvRestoreOptions, KvRestoreResult, MissReason } from './types.ts';
 import { listPreviewWarnings } from './print.ts';
@@ -77,7 +77,7 @@ export async function kvRestore(
       checkSize(state.database, throwDamage);
       using directory = await KeyDirectory.read(state.rows, { disk, pacer, range, report: state.report });
       await state.checkDigest();
-      assertUndamaged(state.firstDamage(), path);
+      assertNoDamage(state.firstDamage(), path);
       const source = { state, directory, ...planTarget(key, options) };
       if (options.deleteExtra) assertComplete(state, key, { isEmpty: directory.live().next().done === true });
       if (options.deleteExtra) assertPlainKeys('delete-extra', source);
@@ -162,7 +162,7 @@ async function run(job: Job, context: Context): Promise<KvRestoreResult> {
       hint: 'pass --leases recreate to let them expire again, or --leases drop to keep them forever',
     });
   }
-  const running: Run = { ...job, plan, record, report, writes: plan.actions.map(() => undefined) };
+  const running: RunningJob = { ...job, plan, record, report, writes: plan.actions.map(() => undefined) };
   if (plan.actions.some(isWrite) || plan.extraKeys.length > 0) record.begin();
   if (plan.actions.some(isWrite)) await writeAll(running, context);
   // The deletions come last, so that a renamed key is never absent under both names.
@@ -176,25 +176,8 @@ async function run(job: Job, context: Context): Promise<KvRestoreResult> {
   return report;
 }
 
-/** Returns the id of the preview, if the run needs one. Throws `kv.preview` unless the run is the one that was reviewed. */
-async function checkReview(
-  job: Job,
-  cluster: { clusterId: string; clusterRevision: number; previewRevision: number },
-): Promise<string | null> {
-  const { clusterRevision, previewRevision } = cluster;
-  const { dryRun, previewId } = job.options;
-  if (previewRevision > clusterRevision)
-    throw refuseReview(
-      `the cluster is at revision ${clusterRevision}, before revision ${previewRevision} of the preview`,
-    );
-  if (!dryRun && previewId === undefined) return null;
-  const id = await identifyPreview(job, cluster);
-  if ((previewId ?? id) !== id) throw refuseReview('the dry run was of another cluster, or of other keys');
-  return id;
-}
-
 /** Lists the target again, and adds each key that the input lacks to the report. */
-async function readBackExtraKeys(running: Run, deletions: ReadonlyMap<string, number>): Promise<void> {
+async function readBackExtraKeys(running: RunningJob, deletions: ReadonlyMap<string, number>): Promise<void> {
   const { client, targetPrefix, report } = running;
   for await (const { key, lease, modRevision } of listExtraKeys(running, client, targetPrefix!)) {
     const deletedAt = deletions.get(latin1(key));
@@ -205,7 +188,7 @@ async function readBackExtraKeys(running: Run, deletions: ReadonlyMap<string, nu
 }
 
 /** Reads every selected key, and adds its outcome to the report. */
-async function readBack(running: Run): Promise<void> {
+async function readBack(running: RunningJob): Promise<void> {
   const { client, plan, report } = running;
   for (const batch of splitIntoBatches(running)) {
     const found = await readBatch(client, batch);
@@ -226,7 +209,7 @@ async function readBack(running: Run): Promise<void> {
 /** Returns why a key differs from the source. `modRevision` is undefined if the key is absent. */
 async function explainDifference(
   key: Uint8Array,
-  write: Run['writes'][number],
+  write: RunningJob['writes'][number],
   modRevision: number | undefined,
   client: Client,
 ): Promise<MissReason | 'changed'> {

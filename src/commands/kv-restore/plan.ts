@@ -5,8 +5,7 @@ import { isEtcdError, prefixRange } from '../../client/kv.ts';
 import { ToolError } from '../../errors.ts';
 import type { KeyValue } from '../../format/proto/mvccpb.ts';
 import { type ExtraKey, listExtraKeys } from './extra-keys.ts';
-import { assertPlainKey, isKubeObject } from './refusals.ts';
-import { readReviewed } from './review.ts';
+import { assertPlainKey, isKubeObject, readReviewed } from './refusals.ts';
 import { splitIntoBatches, type KeySource, readBatch, type SourceKey } from './source.ts';
 import type { KeyAction, KvRestoreOptions, KvRestorePreview, NamedKey } from './types.ts';
 

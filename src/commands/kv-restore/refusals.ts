@@ -1,5 +1,6 @@
 /** The options and the inputs that `kv restore` refuses before it writes. */
 import { latin1, showBytes } from '../../base/bytes/order.ts';
+import { isEtcdError } from '../../client/kv.ts';
 import { CorruptError, type Finding, RefusedError, throwDamage, UsageError } from '../../errors.ts';
 import { parseRegistryKey } from '../../format/kube/registry.ts';
 import { decodeKubeHead } from '../../format/kube/value.ts';
@@ -45,7 +46,7 @@ export function assertPrefixes(
     throw new UsageError('usage', `${flagText('delete-extra')} needs a prefix that is not empty`);
 }
 
-export function assertUndamaged(finding: Finding | undefined, path: string): void {
+export function assertNoDamage(finding: Finding | undefined, path: string): void {
   if (!finding) return;
   // A recovery cannot find the changed byte, so this needs the usual advice.
   if (finding.code === 'backup.digest') throwDamage(finding);
@@ -99,4 +100,24 @@ export function assertPlainKey(
   const [reason, hint] = KUBE_REFUSALS[flag];
   const message = `${flagText(flag)} refuses ${showBytes(key)}: it is a Kubernetes object, and ${reason}`;
   throw new RefusedError('kv.kubernetes', message, { hint });
+}
+
+/** Returns `kv.preview`. */
+export const refuseReview = (reason: string, cause?: unknown): RefusedError =>
+  new RefusedError('kv.preview', `nothing was written: ${reason}`, {
+    hint: 'review a new preview: replace --preview-rev and --preview-id with --dry-run',
+    cause,
+  });
+
+/** Runs a read at the revision of the preview. Throws `kv.preview` if that is compacted. */
+export async function readReviewed<T>(revision: number, read: () => Promise<T>): Promise<T> {
+  try {
+    return await read();
+  } catch (error) {
+    if (!isEtcdError(error, 'has been compacted')) throw error;
+    throw refuseReview(
+      `revision ${revision} is compacted, so the changes since the preview are unknown`,
+      error,
+    );
+  }
 }

@@ -1,34 +1,30 @@
 /** Ties the real run of `kv restore` to its dry run. A revision alone also exists in another cluster, and after a restore. */
 import { createHash } from 'node:crypto';
-import { isEtcdError } from '../../client/kv.ts';
-import { RefusedError } from '../../errors.ts';
 import { listExtraKeys } from './extra-keys.ts';
 import type { Job } from './job.ts';
+import { readReviewed, refuseReview } from './refusals.ts';
 
 const ID_LENGTH = 12;
 
-/** Returns `kv.preview`. */
-export const refuseReview = (reason: string, cause?: unknown): RefusedError =>
-  new RefusedError('kv.preview', `nothing was written: ${reason}`, {
-    hint: 'review a new preview: replace --preview-rev and --preview-id with --dry-run',
-    cause,
-  });
-
-/** Runs a read at the revision of the preview. Throws `kv.preview` if that is compacted. */
-export async function readReviewed<T>(revision: number, read: () => Promise<T>): Promise<T> {
-  try {
-    return await read();
-  } catch (error) {
-    if (!isEtcdError(error, 'has been compacted')) throw error;
+/** Returns the id of the preview, if the run needs one. Throws `kv.preview` unless the run is the one that was reviewed. */
+export async function checkReview(
+  job: Job,
+  cluster: { clusterId: string; clusterRevision: number; previewRevision: number },
+): Promise<string | null> {
+  const { clusterRevision, previewRevision } = cluster;
+  const { dryRun, previewId } = job.options;
+  if (previewRevision > clusterRevision)
     throw refuseReview(
-      `revision ${revision} is compacted, so the changes since the preview are unknown`,
-      error,
+      `the cluster is at revision ${clusterRevision}, before revision ${previewRevision} of the preview`,
     );
-  }
+  if (!dryRun && previewId === undefined) return null;
+  const id = await identifyPreview(job, cluster);
+  if ((previewId ?? id) !== id) throw refuseReview('the dry run was of another cluster, or of other keys');
+  return id;
 }
 
 /** Returns a digest of the cluster's id, of the keys and values to restore, and of the keys to delete at the revision. */
-export async function identifyPreview(
+async function identifyPreview(
   job: Job,
   { clusterId, previewRevision }: { clusterId: string; previewRevision: number },
 ): Promise<string> {

@@ -7,12 +7,12 @@ import { COMPARE_RESULT, COMPARE_TARGET } from '../../format/proto/rpcpb.ts';
 import { REPLACED_LEASE_TTL } from '../../recovery/planner/salvage/small-buckets.ts';
 import { leaseKey } from '../../store/apply/leases.ts';
 import type { ExtraKey } from './extra-keys.ts';
-import type { Job, Run } from './job.ts';
+import type { Job, RunningJob } from './job.ts';
 import { isWrite } from './plan.ts';
 import type { RestoreRecord } from './record.ts';
 import { BATCH_KEYS_MAX, readBatch, type SourceKey, splitIntoBatches } from './source.ts';
 
-export async function writeAll(running: Run, { progress }: Context): Promise<void> {
+export async function writeAll(running: RunningJob, { progress }: Context): Promise<void> {
   const { plan } = running;
   const onProgress = progress?.('restoring keys');
   let doneBytes = 0;
@@ -30,13 +30,13 @@ export async function writeAll(running: Run, { progress }: Context): Promise<voi
 
 async function recordValues(
   keys: ReadonlyArray<{ key: Uint8Array }>,
-  { client, record }: Run,
+  { client, record }: RunningJob,
 ): Promise<void> {
   if (keys.length > 0) record.addValues((await readBatch(client, keys)).filter((live) => live !== undefined));
 }
 
 /** Deletes the extra keys that are as in the preview. Returns the revision of each deletion, by `latin1` key. */
-export async function deleteExtraKeys(running: Run): Promise<Map<string, number>> {
+export async function deleteExtraKeys(running: RunningJob): Promise<Map<string, number>> {
   const { plan, record, report } = running;
   const deletions = new Map<string, number>();
   const deletePart = async (part: readonly ExtraKey[]): Promise<never[]> => {
@@ -62,7 +62,7 @@ export async function deleteExtraKeys(running: Run): Promise<Map<string, number>
 }
 
 /** Writes the keys in one request. Throws if several keys are too large for it, so that the caller can split them. */
-async function writePart(part: readonly SourceKey[], running: Run): Promise<never[]> {
+async function writePart(part: readonly SourceKey[], running: RunningJob): Promise<never[]> {
   try {
     await putKeys(part, running).catch(async (error: unknown) => {
       if (!isEtcdError(error, 'lease not found')) throw error;
@@ -77,7 +77,7 @@ async function writePart(part: readonly SourceKey[], running: Run): Promise<neve
 }
 
 /** Forgets the replacement leases that have ended, so that the remaining keys get new ones. */
-async function forgetEndedLeases(part: readonly SourceKey[], { client, record }: Run): Promise<void> {
+async function forgetEndedLeases(part: readonly SourceKey[], { client, record }: RunningJob): Promise<void> {
   for (const id of new Set(part.map(({ lease }) => lease))) {
     const replacement = record.leases.get(id);
     if (replacement !== undefined && !(await hasLease(client, replacement))) record.leases.delete(id);
@@ -85,7 +85,7 @@ async function forgetEndedLeases(part: readonly SourceKey[], { client, record }:
 }
 
 /** Sends the keys, and adds those whose guard held to the record and the report. */
-async function putKeys(part: readonly SourceKey[], running: Run): Promise<void> {
+async function putKeys(part: readonly SourceKey[], running: RunningJob): Promise<void> {
   const { plan, record, report } = running;
   const puts: GuardedRequest[] = [];
   for (const { index, key, value, lease } of part) {

@@ -43,6 +43,9 @@ async function findIncidents(t: TestContext, records: Pair[], since?: string): P
     .incidents;
 }
 
+const listManifests = (folder: string): string[] =>
+  readdirSync(folder).filter((name) => name.endsWith('.yaml'));
+
 const listNames = (incidents: Incident[]): string[][] =>
   incidents.map(({ objects }) => objects.map(({ name }) => name));
 
@@ -59,7 +62,7 @@ test('prints a command that writes neither a surviving object nor one that exist
   assert.deepEqual(listNames(incidents), [['gone', 'again']]);
   const cwd = scratch(t);
   runPrinted(incidents[0]!.command!, cwd);
-  assert.match(readdirSync(join(cwd, 'shop-4')).join(), /^[^,]*gone[^,]*$/);
+  assert.match(listManifests(join(cwd, 'shop-4')).join(), /^[^,]*gone[^,]*$/);
   runPrinted(incidents[0]!.earlierCommand!, cwd);
   assert.match(readdirSync(join(cwd, 'shop-5-old')).join(), /again/);
 });
@@ -95,7 +98,7 @@ test('brings back the last version of an object that was deleted twice', async (
   const cwd = scratch(t);
   for (const command of [incident!.command!, incident!.earlierCommand!]) runPrinted(command, cwd);
   const textIn = (name: string): string =>
-    readdirSync(join(cwd, name))
+    listManifests(join(cwd, name))
       .map((file) => readFileSync(join(cwd, name, file), 'utf8'))
       .join();
   assert.match(textIn('shop-3'), /v: current/);
@@ -140,7 +143,7 @@ test('writes each object of an incident as it was just before its own deletion',
   ]);
   const cwd = scratch(t);
   runPrinted(incident!.command!, cwd);
-  const texts = readdirSync(join(cwd, 'shop-3')).map((name) =>
+  const texts = listManifests(join(cwd, 'shop-3')).map((name) =>
     readFileSync(join(cwd, 'shop-3', name), 'utf8'),
   );
   assert.deepEqual(
