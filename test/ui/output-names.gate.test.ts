@@ -30,7 +30,7 @@ const NOT_OUTPUTS = new Set([
   ...`backups source sse-kms-key-id
     bump-revision compact config-file copy-from data-dir delete delete-prefix encrypt-to encryption-config etcd
     exclude facts gone initial-advertise-peer-urls initial-cluster initial-cluster-token learner name namespace old-data-dir owner
-    include installation missing-from peer restored root registry-prefix selector shard since source-wal-dir start-snap stopped stream-decoder to-command under until wal-dir`.split(
+    include installation keep-prefix missing-from peer preview-id restored root registry-prefix selector shard since source-wal-dir start-snap stopped stream-decoder to-command to-prefix under until wal-dir`.split(
     /\s+/,
   ),
 ]);

@@ -65,7 +65,7 @@ export const editCommand = defineOperation({
     ['edit /var/lib/etcd -o edited.db --compact --disarm', 'free space after NOSPACE'],
     ['edit backup.db --delete-prefix /registry/events/ --compact --dry-run', 'show the size without events'],
     ['edit backup.db -o edited.db --delete /registry/secrets/shop/db', 'delete one key'],
-    ['edit backup.db -o app.db --keep-prefix app/', 'export one prefix'],
+    ['edit backup.db -o secrets.db --keep-prefix /registry/secrets/', 'export one prefix'],
     ['edit /var/lib/etcd -o edited.db --password root', 'set a new root password'],
     ['edit backup.db -o open.db --auth disable', 'write a backup without authentication'],
   ],
