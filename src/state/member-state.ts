@@ -9,7 +9,7 @@ import { ConcurrentWal } from '../check/concurrent-wal.ts';
 import { ZeroSuspects } from '../check/zeroed-values.ts';
 import { CorruptError, type Finding, findingOf, ignoreDataError } from '../errors.ts';
 import { BoltFile } from '../format/bolt/file.ts';
-import { ALARM_TYPE } from '../format/proto/rpcpb.ts';
+import { hasCorruptAlarm } from '../store/schema/state.ts';
 import { listSegments, type Segment } from '../format/wal/reader.ts';
 import type { OpenedInput } from '../input/input.ts';
 import { detectDataVersion } from '../datadir/data-version.ts';
@@ -135,8 +135,7 @@ async function isSoundMember(member: MemberPlan, { shown }: MemberOptions): Prom
   const { plan, rows, facts, damage, warnings, isNarrowed } = member;
   if (plan.base.kind !== 'database' || damage.length > 0 || warnings.length > 0) return false;
   if (shown === NO_KEYS) return true;
-  const { alarms } = schemaOfView(rows, plan.base.path, () => {});
-  if (alarms.some(({ alarm }) => alarm === ALARM_TYPE.corrupt)) return false;
+  if (hasCorruptAlarm(schemaOfView(rows, plan.base.path, () => {}))) return false;
   const history = await facts.database(plan.base.path).live.findHistory(plan.rows);
   if (history?.zeroSuspects.hasSeenZeros === false) return true;
   if (!isNarrowed) return false;

@@ -398,7 +398,7 @@ async function change(
   const { revision } = keys;
   const earlier = originOf(schema, revisionBefore);
   // Both prefixes begin a kept key, so the longer one lies within the other.
-  const [prefix] = [wanted.keepPrefix, earlier?.prefix].sort((a, b) => b!.length - a!.length);
+  const prefix = wanted.keepPrefix?.startsWith(earlier?.prefix ?? '') ? wanted.keepPrefix : earlier?.prefix;
   const facts = {
     command: 'edit',
     // The other sentences can name keys from outside the part.

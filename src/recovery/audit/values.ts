@@ -10,7 +10,7 @@
  */
 import { fromLatin1, latin1 } from '../../base/bytes/order.ts';
 import { plural } from '../../base/text/humanize.ts';
-import { ALARM_TYPE } from '../../format/proto/rpcpb.ts';
+import { hasCorruptAlarm } from '../../store/schema/state.ts';
 import { isCertainSpan } from '../../datadir/effective-wal.ts';
 import { findAltered, type LoggedSpan, PutDigests, type RecordPosition } from './doubtful-values.ts';
 import { hasAlteredTtl } from '../evidence/lease-ttls.ts';
@@ -226,7 +226,7 @@ export function* auditAlarms(
   { result, scans }: AuditCase,
   { scan, index, revision, confirmedRevision }: CheckedSource,
 ): Iterable<LossOrLimit> {
-  if (!scan || index === 0 || !result.schema.alarms.some(({ alarm }) => alarm === ALARM_TYPE.corrupt)) return;
+  if (!scan || index === 0 || !hasCorruptAlarm(result.schema)) return;
   // A backup does not name its member, so only two directories are certainly of two members.
   const memberIds = scans.databases.flatMap((database) =>
     database.damage === undefined && database.revision >= revision
