@@ -42,6 +42,43 @@ function listLeaves(value: unknown, path = ''): string[] {
   return Object.entries(value).flatMap(([name, field]) => listLeaves(field, `${path}.${name}`));
 }
 
+function assertUnchanged(folder: string): void {
+  const files = readdirSync(folder, { recursive: true, encoding: 'utf8' })
+    .filter((name) => name !== 'SHA256SUMS' && statSync(join(folder, name)).isFile())
+    .sort();
+  const sums = files.map((name) => `${hash('sha256', readFileSync(join(folder, name)))}  ${name}`);
+  assert.deepEqual(sums, readLines(join(folder, 'SHA256SUMS')));
+}
+
+void describe('the files of one prefix', () => {
+  const part = fixture('stored/prefixes/part.db');
+
+  void test('are unchanged', () => assertUnchanged(fixture('stored/prefixes')));
+
+  void test('the part has the keys of its source, and is no whole backup', async (t) => {
+    const { kvs } = JSON.parse(await succeed('kv', 'get', part, '', '--prefix', '-w', 'json'));
+    const recorded = readLines(fixture('stored/0.3.0/source.keys')).map((line) => JSON.parse(line));
+    assert.deepEqual(kvs, recorded);
+    const { exitCode, stderr } = await runCommand(['restore', part, '--data-dir', join(scratch(t), 'out')]);
+    assert.equal(exitCode, 4);
+    assert.match(stderr.replaceAll(/\s+/g, ' '), /has only the keys with the prefix "app\/"/);
+  });
+
+  void test('kv restore appends to a record with old values, and keeps every line', async (t) => {
+    const [frozen, folder] = [fixture('stored/prefixes/kv-restore.jsonl'), scratch(t)];
+    const record = join(folder, 'record.jsonl');
+    copyFileSync(frozen, record);
+    unpackInto('stored/0.3.0/serve-bolt.tar.gz', folder);
+    const { server, endpoint } = await serveAt(join(folder, 'serve-bolt'));
+    await using _ = { [Symbol.asyncDispose]: () => server.stop(0) };
+    await succeed('ctl', 'del', 'app/k3', '--endpoints', endpoint);
+    await succeed('kv', 'restore', part, 'app/k3', '--record', record, '--endpoints', endpoint);
+    const [before, after] = [readLines(frozen), readLines(record)];
+    assert.deepEqual(after.slice(0, before.length), before);
+    assert.equal(JSON.parse(after.at(-2)!).key, 'app/k3');
+  });
+});
+
 test('the first two releases have frozen files', () => {
   assert.deepEqual(RELEASES.slice(0, 2), ['0.1.0', '0.2.0']);
 });
@@ -88,13 +125,7 @@ for (const release of RELEASES) {
   }
 
   void describe(`the files of ${release}`, () => {
-    void test('are unchanged', () => {
-      const files = readdirSync(pathOf(''), { recursive: true, encoding: 'utf8' })
-        .filter((name) => name !== 'SHA256SUMS' && statSync(pathOf(name)).isFile())
-        .sort();
-      const sums = files.map((name) => `${hash('sha256', readFileSync(pathOf(name)))}  ${name}`);
-      assert.deepEqual(sums, readLines(pathOf('SHA256SUMS')));
-    });
+    void test('are unchanged', () => assertUnchanged(pathOf('')));
 
     for (const [name, keys] of Object.entries({ 'bundle-member': 'member', 'bundle-backup': 'source' }))
       void test(`${name} has its keys and every field of its manifest`, async () => {
