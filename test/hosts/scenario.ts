@@ -45,9 +45,9 @@ export function declareTest(installation: Installation, scenario: Scenario): voi
         await operator.observe(host);
       }
       operator.saveReports(FAILED_FOLDER);
-      t.diagnostic(
-        [...operator.transcript, `The facts of each diagnosis are in ${FAILED_FOLDER}.`].join('\n\n'),
-      );
+      // The reporter prints the error only at the end of the run.
+      const lines = [String(error), `The facts of each diagnosis are in ${FAILED_FOLDER}.`];
+      t.diagnostic([...operator.transcript, ...lines].join('\n\n'));
       throw error;
     } finally {
       if (RECORD_FOLDER) operator.saveReports(RECORD_FOLDER);

@@ -38,7 +38,7 @@ export const nightlyBackup: Scenario = {
     await follow(operator, h1, 'installBinary');
     await follow(operator, h1, 'nightlyBackup', `etcdkit-${VERSION}-${PLATFORM}`);
     await h1.run('systemctl is-active etcdkit-backup.timer');
-    await h1.run('etcdkit kv ls /var/backups/etcd/*.zst | grep -F /rig/0/50');
+    await h1.run('etcdkit kv get /var/backups/etcd/*.zst /rig/0/50 | grep -F 0-50x');
     await h1.run('systemctl disable --now etcdkit-backup.timer');
     await follow(operator, h1, 'backupAlert', `etcdkit-${VERSION}-${PLATFORM}`);
     await follow(operator, h1, 'weeklyDrill', `etcdkit-${VERSION}-${PLATFORM}`);
