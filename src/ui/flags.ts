@@ -32,6 +32,8 @@ interface FlagBase {
   isVerbatim?: boolean;
   /** Whether an empty value stays in a list, so that the operation can reject an unset variable of a script. */
   keepsEmpty?: boolean;
+  /** Whether a second value is an error, because a user would expect both to count. */
+  isSingle?: true;
   /** Whether a boolean is undefined if it is not given, because `false` has a meaning of its own. */
   isTristate?: true;
   /** Whether the command fails without the flag. */
@@ -98,6 +100,10 @@ export function flagValues<F extends Flags>(
   for (const [name, flag] of Object.entries(flags)) {
     const texts = given.filter((occurrence) => occurrence.name === name).map(({ value }) => value);
     if (texts.length === 0 && flag.default !== undefined) texts.push(flag.default);
+    if (flag.isSingle && texts.length > 1)
+      throw new UsageError('usage', `${formatLabel(name)} can be given only once`, {
+        hint: 'run the command once for each value',
+      });
     // The last value of a repeated flag wins.
     const last = texts.at(-1);
     if (last === undefined && flag.isTristate) values[name] = undefined;

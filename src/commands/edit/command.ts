@@ -32,6 +32,7 @@ const FLAGS = {
   },
   'keep-prefix': {
     kind: 'text',
+    isSingle: true,
     text: 'Write only the keys with this prefix and their leases, for kv restore',
   },
   disarm: { kind: 'boolean', text: 'Clear all alarms, such as NOSPACE' },
@@ -42,7 +43,11 @@ const FLAGS = {
     words: ['expired'],
   },
   auth: { kind: 'choice', words: ['disable'], text: 'Change authentication' },
-  password: { kind: 'text', text: 'Set the password of this user to the first line of standard input' },
+  password: {
+    kind: 'text',
+    isSingle: true,
+    text: 'Set the password of this user to the first line of standard input',
+  },
   'accept-loss': {
     kind: 'boolean',
     text: 'Edit a member even if the result may lack writes, such as v2 keys',

@@ -114,6 +114,18 @@ failureTests('edit', [
   },
   { when: 'an empty prefix', line: 'backup.db --keep-prefix= -o out.db', exitCode: 2, code: 'usage' },
   {
+    when: 'two prefixes',
+    line: 'backup.db --keep-prefix key --keep-prefix leased -o out.db',
+    exitCode: 2,
+    code: 'usage',
+  },
+  {
+    when: 'two users',
+    line: 'backup.db --password ann --password root -o out.db',
+    exitCode: 2,
+    code: 'usage',
+  },
+  {
     when: 'a deletion in a part',
     line: 'backup.db --keep-prefix key --delete key1 -o out.db',
     exitCode: 2,
