@@ -25,7 +25,7 @@ spec:
               effect: NoSchedule
           containers:
             - name: defrag
-              image: localhost/etcdkit:0.3.0 # Imported on the node, or use your registry.
+              image: localhost/etcdkit:0.4.0 # Imported on the node, or use your registry.
               imagePullPolicy: IfNotPresent
               args:
                 - ctl

@@ -25,7 +25,7 @@ spec:
           initContainers:
             # After a boot, etcd may not serve yet. This tries it for 10 minutes, and then lets the backup report the failure.
             - name: wait
-              image: localhost/etcdkit:0.3.0 # Imported on the node, or use your registry.
+              image: localhost/etcdkit:0.4.0 # Imported on the node, or use your registry.
               imagePullPolicy: IfNotPresent
               command:
                 - /bin/sh
@@ -52,7 +52,7 @@ spec:
                 - { name: cert, mountPath: /pki/healthcheck-client.crt, readOnly: true }
                 - { name: key, mountPath: /pki/healthcheck-client.key, readOnly: true }
             - name: backup
-              image: localhost/etcdkit:0.3.0
+              image: localhost/etcdkit:0.4.0
               imagePullPolicy: IfNotPresent
               env: &destination
                 - name: DESTINATION
@@ -93,7 +93,7 @@ spec:
                 - { name: tmp, mountPath: /tmp }
           containers:
             - name: verify
-              image: localhost/etcdkit:0.3.0
+              image: localhost/etcdkit:0.4.0
               imagePullPolicy: IfNotPresent
               env: *destination
               envFrom: *s3

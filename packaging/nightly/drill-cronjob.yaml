@@ -23,7 +23,7 @@ spec:
               effect: NoSchedule
           containers:
             - name: drill
-              image: localhost/etcdkit:0.3.0 # Imported on the node, or use your registry.
+              image: localhost/etcdkit:0.4.0 # Imported on the node, or use your registry.
               imagePullPolicy: IfNotPresent
               env:
                 - name: DESTINATION

@@ -29,7 +29,7 @@ spec:
           automountServiceAccountToken: false
           containers:
             - name: verify
-              image: localhost/etcdkit:0.3.0 # Imported on the nodes, or use your registry.
+              image: localhost/etcdkit:0.4.0 # Imported on the nodes, or use your registry.
               imagePullPolicy: IfNotPresent
               args:
                 - verify

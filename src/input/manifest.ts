@@ -73,7 +73,7 @@ export interface Manifest {
   log?: WalRange | undefined;
   /** Time at which the state was written, in ISO 8601. */
   takenAt: string;
-  /** Program and version, such as `etcdkit 0.3.0`. */
+  /** Program and version, such as `etcdkit 0.4.0`. */
   madeWith: string;
   /** Creation time of the bundle, if it was requested. */
   madeAt?: string | undefined;

@@ -1,20 +1,22 @@
 /** Opens the frozen files of every release, and compares their whole content. No switch rewrites them. */
 import assert from 'node:assert/strict';
 import { hash } from 'node:crypto';
-import { copyFileSync, readdirSync, readFileSync, statSync } from 'node:fs';
+import { copyFileSync, cpSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, test, type TestContext } from 'node:test';
 import { diagnoseRoot } from '../support/doctor-facts.ts';
+import { parseReceipt } from '../../src/commands/member/receipt.ts';
 import { readSourceRecord } from '../../src/datadir/source-record.ts';
 import type { DockerContainer } from '../../src/host/docker.ts';
 import { readStopFiles } from '../../src/host/doctor/gather/stop.ts';
 import { containerHostsOf } from '../../src/host/readers/container.ts';
 import { findHost } from '../../src/host/find.ts';
-import { readReplaced } from '../../src/host/replaced.ts';
+import { readReplaced, readRestoreRecord } from '../../src/host/replaced.ts';
 import { Root } from '../../src/host/root.ts';
 import { startCommands } from '../../src/host/service.ts';
 import { parseBackupName } from '../../src/backups/name.ts';
 import { decodeManifest, encodeManifest } from '../../src/input/manifest.ts';
+import { VERSION } from '../../src/version.ts';
 import { untarGz } from '../support/bundles.ts';
 import { runCommand } from '../support/command.ts';
 import { fixture, unpackInto } from '../support/fixtures.ts';
@@ -50,37 +52,9 @@ function assertUnchanged(folder: string): void {
   assert.deepEqual(sums, readLines(join(folder, 'SHA256SUMS')));
 }
 
-void describe('the files of one prefix', () => {
-  const part = fixture('stored/prefixes/part.db');
-
-  void test('are unchanged', () => assertUnchanged(fixture('stored/prefixes')));
-
-  void test('the part has the keys of its source, and is no whole backup', async (t) => {
-    const { kvs } = JSON.parse(await succeed('kv', 'get', part, '', '--prefix', '-w', 'json'));
-    const recorded = readLines(fixture('stored/0.3.0/source.keys')).map((line) => JSON.parse(line));
-    assert.deepEqual(kvs, recorded);
-    const { exitCode, stderr } = await runCommand(['restore', part, '--data-dir', join(scratch(t), 'out')]);
-    assert.equal(exitCode, 4);
-    assert.match(stderr.replaceAll(/\s+/g, ' '), /has only the keys with the prefix "app\/"/);
-  });
-
-  void test('kv restore appends to a record with old values, and keeps every line', async (t) => {
-    const [frozen, folder] = [fixture('stored/prefixes/kv-restore.jsonl'), scratch(t)];
-    const record = join(folder, 'record.jsonl');
-    copyFileSync(frozen, record);
-    unpackInto('stored/0.3.0/serve-bolt.tar.gz', folder);
-    const { server, endpoint } = await serveAt(join(folder, 'serve-bolt'));
-    await using _ = { [Symbol.asyncDispose]: () => server.stop(0) };
-    await succeed('ctl', 'del', 'app/k3', '--endpoints', endpoint);
-    await succeed('kv', 'restore', part, 'app/k3', '--record', record, '--endpoints', endpoint);
-    const [before, after] = [readLines(frozen), readLines(record)];
-    assert.deepEqual(after.slice(0, before.length), before);
-    assert.equal(JSON.parse(after.at(-2)!).key, 'app/k3');
-  });
-});
-
-test('the first two releases have frozen files', () => {
-  assert.deepEqual(RELEASES.slice(0, 2), ['0.1.0', '0.2.0']);
+test('each release has frozen files', () => {
+  assert.deepEqual(RELEASES.slice(0, 3), ['0.1.0', '0.2.0', '0.3.0']);
+  assert.ok(RELEASES.includes(VERSION));
 });
 
 for (const release of RELEASES) {
@@ -181,6 +155,39 @@ for (const release of RELEASES) {
           assert.equal(readSourceRecord(join(out, 'a.etcd/member/restore-source.json'))!.isRescue, isRescue);
         });
 
+    if (names.includes('origin-part.db'))
+      void test('a part has the keys of its source, and is no whole backup', async (t) => {
+        const part = pathOf('origin-part.db');
+        const { kvs } = JSON.parse(await succeed('kv', 'get', part, '', '--prefix', '-w', 'json'));
+        assert.deepEqual(kvs, recordedKeys('source'));
+        const { exitCode, stderr } = await runCommand([
+          'restore',
+          part,
+          '--data-dir',
+          join(scratch(t), 'out'),
+        ]);
+        assert.equal(exitCode, 4);
+        assert.match(stderr.replaceAll(/\s+/g, ' '), /has only the keys with the prefix "app\/"/);
+      });
+
+    if (names.includes('followed'))
+      void test('the pieces lead from the first backup to each recorded state', async (t) => {
+        assert.match(
+          await succeed('verify', pathOf('followed')),
+          /3 pieces, replayed to 1 backup with equal/,
+        );
+        await succeed('backup', 'ls', pathOf('followed'), '--check');
+        const folder = scratch(t);
+        const lastBackup = readdirSync(pathOf('followed')).toSorted()[1]!;
+        cpSync(pathOf('followed'), folder, { recursive: true, filter: (path) => !path.endsWith(lastBackup) });
+        for (const [keys, flags] of Object.entries({ followed: [], 'followed-r4': ['--rev', '4'] })) {
+          const { kvs } = JSON.parse(
+            await succeed('kv', 'get', folder, '', '--prefix', '-w', 'json', ...flags),
+          );
+          assert.deepEqual(kvs, recordedKeys(keys));
+        }
+      });
+
     void test('a converted LevelDB has its keys', (t) => assertGood(unpack(t, 'converted.level'), 'source'));
 
     for (const [name, need] of Object.entries({ 'serve-bolt': {}, 'serve-level': NEEDS_LEVELDB })) {
@@ -212,18 +219,19 @@ for (const release of RELEASES) {
       }
     });
 
-    void test('kv restore appends to its record, and keeps every line', async (t) => {
-      const record = join(scratch(t), 'record.jsonl');
-      copyFileSync(pathOf('kv-restore.jsonl'), record);
-      await using server = await serve(t, 'serve-bolt');
-      const { endpoints } = server;
-      await succeed('ctl', 'del', 'app/k3', ...endpoints);
-      const source = pathOf('bundle-backup.tar.gz');
-      await succeed('kv', 'restore', source, 'app/k3', '--record', record, ...endpoints);
-      const [before, after] = [readLines(pathOf('kv-restore.jsonl')), readLines(record)];
-      assert.deepEqual(after.slice(0, before.length), before);
-      assert.equal(JSON.parse(after.at(-2)!).key, 'app/k3');
-    });
+    for (const name of names.filter((file) => file.startsWith('kv-restore')))
+      void test(`kv restore appends to ${name}, and keeps every line`, async (t) => {
+        const record = join(scratch(t), 'record.jsonl');
+        copyFileSync(pathOf(name), record);
+        await using server = await serve(t, 'serve-bolt');
+        const { endpoints } = server;
+        await succeed('ctl', 'del', 'app/k3', ...endpoints);
+        const source = pathOf('bundle-backup.tar.gz');
+        await succeed('kv', 'restore', source, 'app/k3', '--record', record, ...endpoints);
+        const [before, after] = [readLines(pathOf(name)), readLines(record)];
+        assert.deepEqual(after.slice(0, before.length), before);
+        assert.equal(JSON.parse(after.at(-2)!).key, 'app/k3');
+      });
 
     for (const name of names.filter((file) => file.startsWith('facts-')))
       void test(`${name} gives the same cause and the same commands, from the same facts`, async () => {
@@ -286,17 +294,47 @@ for (const release of RELEASES) {
         ]);
       });
 
-    void test('a stopped container gets its restart policy back', (t) => {
-      const root = new Root(stoppedHost(t, 'stop-docker'));
-      const containers = JSON.parse(root.read('/inspect.json')!) as DockerContainer[];
-      const state = { containers, running: new Map(), volumes: [], interfaces: [] };
-      const [host] = containerHostsOf({ engine: 'docker', ...state }, root);
-      assert.ok(host!.isInUse);
-      const service = { stop: readStopFiles(host!), inactiveUnits: [] };
-      assert.deepEqual(startCommands(host!.service!.control, service), [
-        'docker update --restart unless-stopped etcd',
-        'docker start etcd',
-      ]);
-    });
+    if (names.includes('restore-unit.tar.gz'))
+      void test('the records of member restore keep its backup and its receipts', (t) => {
+        const root = hostTree(t, {});
+        unpackInto(`stored/${release}/restore-unit.tar.gz`, root);
+        const host = findHost({ root });
+        const { clusterId, install } = readStopFiles(host)!;
+        const { source, awaited } = readRestoreRecord(host, clusterId)!;
+        assert.deepEqual([install!.path, source], ['/srv/three.db', '/srv/three.db']);
+        assert.deepEqual(
+          install!.receipts,
+          awaited!.map(({ receipt }) => receipt),
+        );
+        const ends = install!
+          .receipts!.map(parseReceipt)
+          .map(({ name, data, revision, lastWrite, timeMs }) => [
+            name,
+            data,
+            revision,
+            lastWrite?.term,
+            lastWrite?.index,
+            new Date(timeMs).toISOString(),
+          ]);
+        const end = ['whole', 2, 2, 10, '2027-01-10T01:36:00.000Z'];
+        assert.deepEqual(ends, [
+          ['b', ...end],
+          ['c', ...end],
+        ]);
+      });
+
+    if (names.includes('stop-docker.tar.gz'))
+      void test('a stopped container gets its restart policy back', (t) => {
+        const root = new Root(stoppedHost(t, 'stop-docker'));
+        const containers = JSON.parse(root.read('/inspect.json')!) as DockerContainer[];
+        const state = { containers, running: new Map(), volumes: [], interfaces: [] };
+        const [host] = containerHostsOf({ engine: 'docker', ...state }, root);
+        assert.ok(host!.isInUse);
+        const service = { stop: readStopFiles(host!), inactiveUnits: [] };
+        assert.deepEqual(startCommands(host!.service!.control, service), [
+          'docker update --restart unless-stopped etcd',
+          'docker start etcd',
+        ]);
+      });
   });
 }
