@@ -6,7 +6,7 @@ import { readStartCommands } from './readers/unit.ts';
 
 /** The units and the folder of `packaging/nightly`. */
 const BACKUP_UNITS = ['etcdkit-follow.service', 'etcdkit-backup.service'];
-export const USUAL_BACKUP_DIR = '/var/backups/etcd';
+const USUAL_BACKUP_DIR = '/var/backups/etcd';
 
 /** Returns the folder of the host's backups, unless it is empty or hidden. */
 export function findBackupDir(host: Host): string | undefined {
@@ -18,6 +18,12 @@ export function findBackupDir(host: Host): string | undefined {
     root.resolve(USUAL_BACKUP_DIR),
   ];
   return folders.find((folder) => listVisibleNames(folder).length > 0);
+}
+
+/** Returns the folder for a new backup. That of the host can belong to another installation, and two series in it block a restore. */
+export function chooseBackupDir(host: Host | undefined, memberId: string): string {
+  if (host?.isSelected) return `${USUAL_BACKUP_DIR}-${memberId}`;
+  return (host && findBackupDir(host)) ?? USUAL_BACKUP_DIR;
 }
 
 /** Returns the operand of `etcdkit backup` in a command, which may start it through a shell. */

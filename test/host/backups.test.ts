@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { findBackupDir } from '../../src/host/backups.ts';
+import { chooseBackupDir, findBackupDir } from '../../src/host/backups.ts';
 import { findHost } from '../../src/host/find.ts';
 import { hostTree, UNIT_TEXT } from '../support/host-trees.ts';
 import { projectRoot } from '../support/project.ts';
@@ -41,3 +41,9 @@ for (const [expected, files] of [
     const root = hostTree(t, files);
     assert.equal(findBackupDir(findHost({ root }))?.slice(root.length), expected);
   });
+
+test('chooses a folder of its own for a new backup of a selected installation', (t) => {
+  const root = hostTree(t, { ...UNIT, ...MOVED_JOB, 'srv/b/backup.db': '' });
+  assert.equal(chooseBackupDir(findHost({ root }), 'a1'), join(root, 'srv/b'));
+  assert.equal(chooseBackupDir(findHost({ root, installation: 'systemd' }), 'a1'), '/var/backups/etcd-a1');
+});

@@ -5,7 +5,7 @@ import { countsAsDamage } from '../../check/outcome.ts';
 import type { EndpointOptions } from '../../client/with-client.ts';
 import type { Context } from '../../context.ts';
 import { type Finding, ToolError } from '../../errors.ts';
-import { findBackupDir, USUAL_BACKUP_DIR } from '../../host/backups.ts';
+import { chooseBackupDir } from '../../host/backups.ts';
 import { roleOf } from '../../host/doctor/diagnosis.ts';
 import { readHostVersion } from '../../host/machine.ts';
 import { readHostOptions } from '../../host/options.ts';
@@ -105,7 +105,7 @@ export async function upgradeCheck(
     isRunning: running || survey.members.some(({ id, release }) => id === memberId && release),
     installed,
     install: (release: string) => installStep(host, release, hasReached(installed, target)),
-    backupDir: (host && findBackupDir(host)) ?? USUAL_BACKUP_DIR,
+    backupDir: chooseBackupDir(host, memberId),
   };
   return withCluster(result, { ...base, ask, survey, own });
 }
