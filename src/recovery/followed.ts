@@ -52,7 +52,10 @@ export async function openFollowed(
 ): Promise<Followed | undefined> {
   const { folder, destination, until, use } = request;
   let way = findWayToLastFile(destination, until) ?? findWay(destination, until);
-  if (!way) return undefined;
+  if (!way) {
+    assertOneCluster(request);
+    return undefined;
+  }
   if (until && 'timeMs' in until) assertReached(until.timeMs, request);
   const doubts = listDoubts(destination, way.bases[0]!).filter(({ kind }) => !until || kind === 'several');
   assertDecided(doubts, request);
@@ -90,6 +93,17 @@ function assertReached(timeMs: number, { folder, destination }: FollowedRequest)
     'mvcc.future',
     `cannot read ${formatTime(timeMs)}: the last file in ${folder} is of ${formatTime(endMs)}`,
     { hint: 'leave out --until to get the newest state' },
+  );
+}
+
+/** The backup of another cluster can hide the pieces that lead to the point. Throws `backup.choice`. */
+function assertOneCluster(request: FollowedRequest): void {
+  const { destination } = request;
+  const followed = destination.series.flatMap(({ backups }) => backups).find(isFollowed);
+  const doubts = followed ? listDoubts(destination, followed) : [];
+  assertDecided(
+    doubts.filter(({ kind }) => kind === 'several'),
+    request,
   );
 }
 

@@ -1,10 +1,11 @@
 /** The destination of `backup --follow` as an input. Exit 0 needs the newest stored state, or that of the point. */
 import assert from 'node:assert/strict';
-import { readFileSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
+import { copyFileSync, readFileSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { recover, type RecoverOptions } from '../../src/index.ts';
 import { put, remove } from '../store/apply/state-machine.ts';
+import { backupName } from '../support/backup-names.ts';
 import { runCommand } from '../support/command.ts';
 import { fakeClock, FollowedMember } from '../support/followed.ts';
 import { scratch } from '../support/scratch.ts';
@@ -270,6 +271,15 @@ for (const [what, expected, run] of ROWS)
     const options = (await run(setting, t)) as RecoverOptions | undefined;
     assert.match(await judge(setting.folder, options), expected);
   });
+
+test('sends the operator to the pieces if the last file before the point is a backup of another cluster', async (t) => {
+  const { folder, round, backups } = await setUp(t);
+  const name = backupName({ timeMs: Date.now(), clusterId: 8n, source: 'other' });
+  copyFileSync(backups[0]!, join(folder, name));
+  const until = new Date(Date.now() + 5000);
+  await round(put('later'));
+  await assert.rejects(recover(folder, { until }), { code: 'backup.choice', hint: /^move the files/ });
+});
 
 test('is an input of the readers, of --backups and of restore', async (t) => {
   const { followed, folder, times, pieceOf } = await setUp(t);
