@@ -1,14 +1,14 @@
 /** Compares the old data of a host with the source of a restore, and refuses a rescue that would drop writes. */
 import { dirname } from 'node:path';
 import { freeName } from '../../base/fs/directory.ts';
-import { plural } from '../../base/text/humanize.ts';
+import { joinWithAnd, plural } from '../../base/text/humanize.ts';
 import { argument, sh } from '../../base/text/shell.ts';
 import { Pacer } from '../../base/work/pacer.ts';
 import { recoverCommand } from '../../check/advice.ts';
 import { findLaterWrites } from '../../check/later-writes.ts';
 import type { Context } from '../../context.ts';
 import type { SourceRecord } from '../../datadir/source-record.ts';
-import { readMemberSummary } from '../../datadir/summary.ts';
+import { type MemberSummary, readMemberSummary } from '../../datadir/summary.ts';
 import { RefusedError } from '../../errors.ts';
 import type { DataPlace } from '../../host/host.ts';
 import { type Step, step } from '../../base/text/step.ts';
@@ -51,11 +51,19 @@ function compareOtherHistory(old: OldFiles, { source, acceptLoss, refusal }: Com
   const summary = readMemberSummary(old);
   // A restore that never had a leader has taken no write.
   if (isEmptyCluster(summary) || summary.wal === 'unused') return [];
-  const reason = `${old.memberDir} has keys of another history than the restore`;
+  const reason = `${old.memberDir} has keys of another history than the restore${describeStrangers(summary, source!)}`;
   if (!source!.isRescue || acceptLoss) return [`${reason}; they are given up, and the old data keeps them`];
   throw new RefusedError('member.refused', `${refusal.start}: ${reason}. ${refusal.override}`, {
     hint: 'if this data is the current one, rescue from this host instead',
   });
+}
+
+/** Returns a clause if the source shares no peer URL with the old data, as with the backup of another cluster. */
+function describeStrangers({ schema }: MemberSummary, { members }: SourceRecord): string {
+  const oldUrls = new Set(schema?.members.flatMap(({ peerUrls }) => peerUrls));
+  const urls = members.flatMap(({ peerUrls }) => peerUrls);
+  if (oldUrls.size === 0 || urls.length === 0 || urls.some((url) => oldUrls.has(url))) return '';
+  return `, whose input has only members at other URLs (${joinWithAnd(members.map(({ name }) => name))})`;
 }
 
 /** Names only the data of this host. The path of the source may hold the new cluster by now. */
