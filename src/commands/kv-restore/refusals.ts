@@ -50,7 +50,7 @@ export function assertNoDamage(finding: Finding | undefined, path: string): void
   if (!finding) return;
   // A recovery cannot find the changed byte, so this needs the usual advice.
   if (finding.code === 'backup.digest') throwDamage(finding);
-  throw new CorruptError(finding.code, `${path} is damaged, so keys may be old: ${finding.message}`, {
+  throw new CorruptError(finding.code, `${path} may have wrong or old keys: ${finding.message}`, {
     hint: 'write a sound backup with etcdkit recover first, and restore the keys from that',
   });
 }
