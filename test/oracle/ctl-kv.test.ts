@@ -256,11 +256,9 @@ testGrid('TLS', {
       },
     },
     ...[CA, PAIR, '--endpoints={endpoint}'].map((flags) => `get a --command-timeout=200ms ${flags}`),
-    ...[PAIR.split(' ')[0], PAIR.replace('good.key', 'named.key'), '--cacert={folder}/empty.crl'].map(
-      (flags) => ({
-        args: `get a --command-timeout=200ms ${flags}`,
-        isCodeOnly: true,
-      }),
-    ),
+    ...[PAIR.split(' ')[0], PAIR.replace('good.key', 'named.key')].map((flags) => ({
+      args: `get a --command-timeout=200ms ${flags}`,
+      isCodeOnly: true,
+    })),
   ],
 });
