@@ -312,6 +312,9 @@ function renewSteps({ manifests, certDir }: Extract<LocalFix, { kind: 'renew' }>
       sh`mv ${parking}/*.yaml ${directory}`,
     ),
     step(
+      'If this host has rebooted, repeat the last three commands once kubectl works. Until then, the kubelet restarts no pod.',
+    ),
+    step(
       'Replace any copy of /etc/kubernetes/admin.conf, such as ~/.kube/config. Check the other nodes too.',
     ),
   ];
