@@ -6,13 +6,12 @@ import type { Disk } from '../../base/fs/disk.ts';
 import { syncTree } from '../../base/fs/staging.ts';
 import { Pacer } from '../../base/work/pacer.ts';
 import { MEMBER_DIRECTORY, WAL_DIRECTORY } from '../../format/datadir.ts';
+import { COPY_SUFFIX } from '../../host/doctor/gather/nearby.ts';
 import { type DataPlace, listMemberPaths } from '../../host/host.ts';
 import type { Context } from '../../context.ts';
 import { copyFile } from '../../store/new-file.ts';
 import { removeTree } from '../../base/fs/remove-tree.ts';
 
-/** The end of the name of a copy until it is put in place. A second run replaces it. */
-const COPY_SUFFIX = '.etcdkit-new';
 /** The folder in the data directory into which `member restore` writes. */
 export const STAGING_NAME = `restore${COPY_SUFFIX}`;
 /** The unit of `st_blocks`. */

@@ -13,7 +13,9 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
+import { LocalMember } from '../../../src/commands/member/local-member.ts';
 import { encodeReceipt, parseReceipt, tagOfId, tagOfUrl } from '../../../src/commands/member/receipt.ts';
+import { ToolError } from '../../../src/errors.ts';
 import type { DoctorFacts } from '../../../src/host/doctor/facts.ts';
 import { modelOf } from '../../../src/host/doctor/model.ts';
 import { put } from '../../store/apply/state-machine.ts';
@@ -176,6 +178,21 @@ test('a rescue stops etcd first, and so has its last write', async (t) => {
   const { exitCode, stderr } = await h1.run(`restore ${receipts} --yes`);
   assert.equal(exitCode, 0, stderr);
   assert.match(await listKeys(), /common[^]*last/);
+});
+
+test('a second run finishes a rescue that has ended with only the staged copy in place', async (t) => {
+  const { h1, stopOthers, listKeys } = await setUp(t);
+  const receipts = await stopOthers();
+  t.mock.method(LocalMember.prototype, 'moveAside').mock.mockImplementationOnce(function (this: LocalMember) {
+    this.moveAside();
+    throw new ToolError('interrupted', 'killed');
+  }, 0);
+  await h1.run(`restore ${receipts} --yes`);
+  assert.match(readdirSync(h1.dataDir).sort().join(), /^member\.etcdkit-new,member\.old-\w+$/);
+  const { exitCode, stderr } = await h1.run(`restore ${receipts} --yes`);
+  assert.equal(exitCode, 0, stderr);
+  assert.match(readdirSync(h1.dataDir).sort().join(), /^member,member\.old-\w+$/);
+  assert.match(await listKeys(), /common/);
 });
 
 test('puts the WAL into its separate directory', async (t) => {

@@ -12,6 +12,8 @@ const USUAL_PARENTS = ['/var/lib', '/var/lib/etcd'];
 
 /** The start of the name under which `member replace` keeps the old data. */
 export const KEPT_PREFIX = `${MEMBER_DIRECTORY}.old-`;
+/** The end of the name of a copy until it is put in place. A second run replaces it. */
+export const COPY_SUFFIX = '.etcdkit-new';
 
 /** Returns a time for the name of a file, such as `20270104T041624`. */
 export const compactTime = (timeMs: number): string =>

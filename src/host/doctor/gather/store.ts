@@ -23,7 +23,7 @@ import { findUnmounted } from '../../mounts.ts';
 import { settingText } from '../../settings/launch.ts';
 import type { DoctorFacts, LocalFault, StoreFacts } from '../facts.ts';
 import { isNewer, V2_CHECK_SKIP } from '../../../datadir/upgrade.ts';
-import { isUnusedRestore, type NearbyMember } from './nearby.ts';
+import { COPY_SUFFIX, isUnusedRestore, type NearbyMember } from './nearby.ts';
 import type { Observation } from './observation.ts';
 import { toListedMember } from './peers.ts';
 import { readWalReach } from './wal-reach.ts';
@@ -92,6 +92,8 @@ function findCopy(
     const isReplaced = replacedIds.some((id) => id === idText(other.clusterId));
     const isOtherCluster = (other.clusterId ?? data.clusterId) !== (data.clusterId ?? other.clusterId);
     const revisionToBeat = Math.max(isOtherCluster ? 0 : (data.revision ?? 0), EMPTY_STORE_REVISION);
+    // etcd has never run on the copy of an interrupted install, and its source still exists.
+    if (memberDir.endsWith(COPY_SUFFIX)) return false;
     if (isGivenUp || isReplaced || !isOwn || (other.revision ?? 0) <= revisionToBeat) return false;
     return !hasKeys || (!isUnusedRestore(other) && writtenMsIn(memberDir) > writtenMs);
   };
