@@ -125,6 +125,7 @@ share_etcdkit() {
   local name
   name=etcdkit-$(jq -r .version "$CHECKOUT/package.json")-linux-$(node -p process.arch)
   (cd "$CHECKOUT" && node scripts/binary.mjs "${name##*-}" --fast)
+  rm -f "$SHARE"/release/*
   install -D -m 644 -t "$SHARE/release" "$CHECKOUT/release/"{"$name.tar.gz",SHA256SUMS}
   install "$CHECKOUT/release/$name/etcdkit" "$SHARE/bin/etcdkit"
 }

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { encodeReceipt, parseReceipt } from '../../../src/commands/member/receipt.ts';
 import { commandsIn } from '../../support/pages.ts';
+import type { Cluster } from '../cluster.ts';
 import type { Host } from '../host.ts';
 import type { Operator } from '../operator.ts';
 import type { Scenario } from '../scenario.ts';
@@ -31,6 +32,12 @@ async function expectRefusal(
   const { status, stderr } = await operator.enter(host, `etcdkit member ${words} --yes`);
   assert.match(stderr.replaceAll(/\s+/g, ' '), reason);
   assert.deepEqual([status, await host.run(probe)], [exitCode, before]);
+}
+
+async function reboot({ installation }: Cluster, host: Host): Promise<void> {
+  await host.reboot();
+  // The kubelet fails, and starts again, if containerd is not ready.
+  if (installation === 'kubeadm') await host.run('wait_until ctr version; systemctl restart kubelet');
 }
 
 export const restoreBackup: Scenario = {
@@ -123,7 +130,7 @@ export const restoreOnWipedHost: Scenario = {
     );
     const joins = await restoreFirst(cluster, operator, h1, restore!.replace('etcdkit member ', ''));
     assert.ok(joins[0]!.command.startsWith(join!));
-    await Promise.all([h2.reboot(), h3.reboot()]);
+    await Promise.all([reboot(cluster, h2), reboot(cluster, h3)]);
     for (const host of [h2, h3]) await host.run('is_down');
     for (const { host, command } of joins) await expectSuccess(operator, host, command);
   },
@@ -144,10 +151,7 @@ export const restoreKilled = (input: string): Scenario => ({
       'start',
     ]) {
       await expectSuccess(operator, h1, `kill_at ${step} KILL ${words}`);
-      await h1.reboot();
-      // The kubelet fails, and starts again, if containerd is not ready.
-      if (cluster.installation === 'kubeadm')
-        await h1.run('wait_until ctr version; systemctl restart kubelet');
+      await reboot(cluster, h1);
     }
     await restoreAndJoin(cluster, operator, h1, words);
     assert.equal(await h1.run('find "$DATA_DIR" -name "*.etcdkit-new"'), '');
