@@ -1,5 +1,5 @@
 /** Turns the steps of a decision into sentences and commands. Every value of the facts is quoted, and no step deletes data. */
-import { dirname, join } from 'node:path';
+import { basename, join } from 'node:path';
 import { joinWithAnd } from '../../base/text/humanize.ts';
 import { argument, option, sh, type ShellText } from '../../base/text/shell.ts';
 import { LOGIN_ADVICE, memberRestoreCommand, recoverCommand, withLogin } from '../../check/advice.ts';
@@ -42,8 +42,8 @@ import {
 import { isRancher } from '../host.ts';
 import { step, type Step } from '../../base/text/step.ts';
 
-/** The kubelet reads its manifests every 20 s. */
-const MANIFEST_SCAN_SECONDS = 25;
+/** Linux cuts the name of a process after this many characters. */
+const PROCESS_NAME_LENGTH = 15;
 
 const REFUSED: Record<GatedAction, string> = {
   start: 'It is not safe to start this member',
@@ -295,25 +295,18 @@ function chownStep({ uid, gid, trees, directories, files }: Extract<LocalFix, { 
   return step('Give the files to that user', ...commands);
 }
 
-/** etcd reads its certificates at each connection. The other parts of the control plane need a restart. */
+/**
+ * etcd reads its certificates at each connection. The other parts of the control plane are ended, and the kubelet starts
+ * them again. Moving their manifests would not do: after a reboot, the kubelet removes no pod until an API server answers.
+ */
 function renewSteps({ manifests, certDir }: Extract<LocalFix, { kind: 'renew' }>): Step[] {
   const renew = sh`kubeadm certs renew ${[sh`all`, certDir === undefined ? '' : option('cert-dir', certDir)]}`;
-  const [first] = manifests;
-  if (first === undefined) return [step('Renew all certificates of kubeadm', renew)];
-  const directory = argument(dirname(first));
-  const parking = argument(join(first, '../../restarting'));
+  if (manifests.length === 0) return [step('Renew all certificates of kubeadm', renew)];
+  const names = manifests.map((path) => basename(path, '.yaml').slice(0, PROCESS_NAME_LENGTH));
+  // Only the host's network counts, because a pod can run the control plane of another cluster.
+  const end = sh`pkill --ns 1 --nslist net --exact ${argument(names.join('|'))}`;
   return [
-    step(
-      'Renew all certificates of kubeadm, and restart the control plane',
-      renew,
-      sh`mkdir -p ${parking}`,
-      sh`mv ${manifests.map(argument)} ${parking}`,
-      sh`sleep ${MANIFEST_SCAN_SECONDS}`,
-      sh`mv ${parking}/*.yaml ${directory}`,
-    ),
-    step(
-      'If this host has rebooted, repeat the last three commands once kubectl works. Until then, the kubelet restarts no pod.',
-    ),
+    step('Renew all certificates of kubeadm, and restart the control plane', renew, end),
     step(
       'Replace any copy of /etc/kubernetes/admin.conf, such as ~/.kube/config. Check the other nodes too.',
     ),

@@ -34,14 +34,15 @@ const expiredCertificates: Scenario = {
     for (const host of cluster.hosts) {
       const report = await operator.expectCause(host, 'certificate-expired');
       assert.match(commandsOf(report).join('\n'), /kubeadm certs renew all/);
-      await host.run('pidof -s kube-apiserver >apiserver.pid || echo none >apiserver.pid');
+      await host.run('pidof kube-apiserver kube-controller-manager kube-scheduler >old.pids || true');
       await operator.pasteSteps(host);
     }
     // After a reboot, the steps have stopped the members that could not see their peers.
     await operator.follow(...cluster.hosts);
-    await cluster.runOnEach('wait_until test ! -e "/proc/$(<apiserver.pid)"');
+    await cluster.runOnEach('for pid in $(<old.pids); do wait_until test ! -e "/proc/$pid"; done');
     await cluster.runOnEach('wait_until is_serving');
     await cluster.runOnEach('wait_until kubectl get nodes');
+    await cluster.runOnEach('wait_until pidof kube-controller-manager; wait_until pidof kube-scheduler');
   },
 };
 
