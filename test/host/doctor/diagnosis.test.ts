@@ -75,7 +75,7 @@ test('lets no text of the facts become a command, or a part of one', () => {
     for (const line of lines.filter((one) => /^ {5}\S/.test(one))) {
       assert.match(
         line,
-        /^ {5}(?:etcdkit|systemctl|docker|podman|kubeadm|mv|mkdir|cp|flock|sleep|chown|chgrp|chmod) /,
+        /^ {5}(?:etcdkit|systemctl|docker|podman|kubeadm|pkill|mv|mkdir|cp|flock|chown|chgrp|chmod) /,
         name,
       );
       assert.doesNotMatch(line.replaceAll(/'[^']*'/g, ''), /boom/, name);
