@@ -2,7 +2,15 @@
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdirSync, readdirSync, readFileSync, symlinkSync, truncateSync, writeFileSync } from 'node:fs';
+import {
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  symlinkSync,
+  truncateSync,
+  writeFileSync,
+} from 'node:fs';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { test, type TestContext } from 'node:test';
@@ -18,6 +26,7 @@ import { nestedJson, type ObjectWrites, widgetJson, writeKubeBackup } from '../s
 import { RECIPIENT, writeFiles } from '../support/layouts.ts';
 import { projectRoot } from '../support/project.ts';
 import { scratch } from '../support/scratch.ts';
+import { SimulatedMember } from '../support/simulated-member.ts';
 import { unwrapped } from '../support/text.ts';
 
 const CPU_SECONDS_MAX = 20;
@@ -35,7 +44,7 @@ const DIFF = 'diff b.db@2 b.db@3 --values';
 
 interface Case {
   /** Writes the inputs into the working directory. */
-  write: (directory: string) => void;
+  write: (directory: string, t: TestContext) => unknown;
   /** The expected text by command line. It is searched in the output, and in the files below `out`. */
   runs: Record<string, RegExp>;
   /** The shell text before the program. */
@@ -100,9 +109,9 @@ const LIMITS: Record<string, Case> = {
     runs: { 'edit b.db -o c.db --password root': /73 bytes, expected 1 to 72/ },
   },
   'YAML that is read': {
-    write(directory) {
+    write(directory, t) {
       const deep = (version: number): string => `${'- '.repeat(400_000)}${version}`;
-      versions('x', deep)(directory);
+      versions('x', deep)(directory, t);
       writeFileSync(join(directory, 'deep'), deep(1));
       writeFileSync(join(directory, 'long'), `a: ${digits(1, 5_000_000)}`);
     },
@@ -131,8 +140,8 @@ const LIMITS: Record<string, Case> = {
     },
   },
   'path of a changed field': {
-    write(directory) {
-      versions(WIDGET_KEY, deepList)(directory);
+    write(directory, t) {
+      versions(WIDGET_KEY, deepList)(directory, t);
       const records = [1, 2].map((version) =>
         put(version + 1, 'k', { value: deepList(version), version, createRevision: 2 }),
       );
@@ -172,6 +181,17 @@ const LIMITS: Record<string, Case> = {
     // A copy would exceed this limit on the size of a file.
     launcher: 'ulimit -f 8 && TMPDIR=/dev/shm exec flock db',
     runs: { 'kv ls db -w json': /"name":"key1"/ },
+  },
+  'records in memory while a WAL is applied': {
+    async write(directory, t) {
+      const member = await SimulatedMember.start(t);
+      for (let index = 0; index < 640; index++)
+        member.append({ put: { key: Buffer.from(`k${index}`), value: Buffer.alloc(1 << 20, 'x') } });
+      const cuts = Array.from({ length: 10 }, (_, index) => 60 * (index + 1));
+      renameSync(await member.directory({ cuts }), join(directory, 'member'));
+    },
+    // Beside the space that V8 reserves, these records would exceed the cap on memory.
+    runs: { 'recover member': /CONSISTENT up to revision 641/ },
   },
   'rows of a bucket other than `key` and `lease`': {
     write: file('b.db', () => {
@@ -321,7 +341,7 @@ const LARGE: Record<string, Case> = {
 for (const [name, { write, runs, launcher, serve }] of Object.entries({ ...LIMITS, ...LARGE }))
   test(`stays within the caps: ${name}`, async (t) => {
     const directory = scratch(t);
-    write(directory);
+    await write(directory, t);
     const flags = (await serve?.(t)) ?? '';
     for (const [line, expected] of Object.entries(runs)) {
       const output = await runCapped(directory, line + flags, launcher);
