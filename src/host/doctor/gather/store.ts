@@ -92,7 +92,7 @@ function findCopy(
     const isReplaced = replacedIds.some((id) => id === idText(other.clusterId));
     const isOtherCluster = (other.clusterId ?? data.clusterId) !== (data.clusterId ?? other.clusterId);
     const revisionToBeat = Math.max(isOtherCluster ? 0 : (data.revision ?? 0), EMPTY_STORE_REVISION);
-    // etcd has never run on the copy of an interrupted install, and its source still exists.
+    // etcd has never run on the copy of an interrupted install, so it has no write that its backup lacks.
     if (memberDir.endsWith(COPY_SUFFIX)) return false;
     if (isGivenUp || isReplaced || !isOwn || (other.revision ?? 0) <= revisionToBeat) return false;
     return !hasKeys || (!isUnusedRestore(other) && writtenMsIn(memberDir) > writtenMs);
