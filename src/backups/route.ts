@@ -256,6 +256,23 @@ function goesOn(stream: PieceStream, base: FollowedBackup, { streams }: Followed
   return last.timeMs > base.timeMs - (hasSuccessor ? 0 : CLOCK_SKEW_MS);
 }
 
+/** Returns the first backup of the same job that has a state of the pieces, unless another stream has begun since that state. */
+export function findNextBackup(
+  destination: FollowedFiles,
+  base: FollowedBackup,
+  { revision, timeMs }: { revision: number; timeMs: number },
+): StoredBackup | undefined {
+  const next = listBackups(destination)
+    .filter((backup) => backup.source === base.source && backup.timeMs > base.timeMs)
+    .find((backup) => isUsable(backup) && backup.revision >= revision);
+  const isOfStream = next?.clusterId === base.clusterId && !hasNewStream(destination, timeMs, next.timeMs);
+  return isOfStream ? next : undefined;
+}
+
+/** Returns whether a stream has begun in a period. A restore can keep the cluster id, and uses the indexes again. */
+export const hasNewStream = ({ streams }: FollowedFiles, afterMs: number, endMs = Infinity): boolean =>
+  streams.some(([first]) => first!.sequence === 0 && afterMs < first!.timeMs && first!.timeMs <= endMs);
+
 /** Returns the time of the file that has first stored an entry. */
 export function findTimeOf(index: number, { base, streams }: PieceRoute): number {
   const holds = (piece: Piece): boolean => piece.firstIndex <= index && index <= piece.lastIndex;

@@ -26,6 +26,7 @@ import { assertChosen, type FolderUse, isRefused } from '../input/newest-backup.
 import { type JoinedPieces, joinPieces } from '../input/pieces.ts';
 import type { Loss } from './evidence/losses.ts';
 import { UndatedError } from './evidence/until.ts';
+import { lacksOnlyLink, openLaterBackup } from './later-backup.ts';
 import { type OpenedOptions, openRecovery, type Recovery } from './recover-opening.ts';
 
 export interface FollowedRequest extends OpenedOptions {
@@ -36,7 +37,7 @@ export interface FollowedRequest extends OpenedOptions {
 
 /** A recovery, whose disposal also removes the unpacked files. */
 export interface Followed extends Recovery {
-  /** The backup that the pieces were applied to. */
+  /** The backup under the result. */
   base: OpenedInput;
   /** The time by which the cluster had committed the result. */
   timeMs: number;
@@ -54,6 +55,7 @@ export async function openFollowed(
   let way = findWayToLastFile(destination, until) ?? findWay(destination, until);
   if (!way) {
     assertOneCluster(request);
+    if (until && 'timeMs' in until) warnIfEarly(until.timeMs, request, context);
     return undefined;
   }
   if (until && 'timeMs' in until) assertReached(until.timeMs, request);
@@ -73,7 +75,7 @@ export async function openFollowed(
       continue;
     }
     try {
-      const followed = await openRoute({ route, base, held }, { ...request, way }, context);
+      const followed = await openRoute({ route, earlier: base, held }, { ...request, way }, context);
       const owned = held.move();
       return { ...followed, [Symbol.dispose]: () => owned.dispose() };
     } catch (error) {
@@ -94,6 +96,15 @@ function assertReached(timeMs: number, { folder, destination }: FollowedRequest)
     `cannot read ${formatTime(timeMs)}: the last file in ${folder} is of ${formatTime(endMs)}`,
     { hint: 'leave out --until to get the newest state' },
   );
+}
+
+/** The times in Kubernetes objects can still date such a point. */
+function warnIfEarly(timeMs: number, { folder, destination }: FollowedRequest, { notice }: Context): void {
+  const startMs = Math.min(...destination.series.map(({ backups }) => backups[0]!.timeMs));
+  if (timeMs < startMs)
+    notice?.(
+      `Warning: that time is before the first backup in ${folder}, which is of ${formatTime(startMs)}`,
+    );
 }
 
 /** The backup of another cluster can hide the pieces that lead to the point. Throws `backup.choice`. */
@@ -168,12 +179,12 @@ async function openSound(
 }
 
 async function openRoute(
-  { route, base, held }: { route: PieceRoute; base: OpenedInput; held: DisposableStack },
+  { route, earlier, held }: { route: PieceRoute; earlier: OpenedInput; held: DisposableStack },
   { way, ...request }: FollowedRequest & { way: Way },
   context: Context,
 ): Promise<Followed> {
   const joined = held.use(await joinPieces(route.streams, context));
-  const inputs = [base, ...joined.wals];
+  const inputs = [earlier, ...joined.wals];
   const losses = [...route.losses];
   for (const { path } of route.witnesses) {
     const witness = await openSound(path, held, context);
@@ -186,15 +197,24 @@ async function openRoute(
       kind: 'later-writes',
       message,
     }));
-  const recovery = held.use(
-    await openRecovery(
-      inputs,
-      { ...request, until, findLosses, isEarlier: request.until !== undefined },
-      context,
-    ),
-  );
+  const isEarlier = request.until !== undefined;
+  // A later backup can still have an earlier state, so its refusal waits.
+  const options = {
+    ...request,
+    until,
+    findLosses,
+    isEarlier,
+    refusal: isEarlier ? undefined : request.refusal,
+  };
+  const replay = held.use(await openRecovery(inputs, options, context));
+  const timeMs = findTimeOf(replay.report.replay?.to ?? replay.report.base.index ?? 0, route);
+  const isUnlinked = isEarlier && joined.unread.length === 0 && lacksOnlyLink(replay, route);
+  const later = isUnlinked
+    ? held.use(await openLaterBackup(replay, { route, timeMs, destination: request.destination }, context))
+    : undefined;
+  const { recovery, base } = later ?? { recovery: replay, base: earlier };
   const own = recovery.report;
-  const timeMs = findTimeOf(own.replay?.to ?? own.base.index ?? 0, route);
+  if (own.verdict === 'PARTIAL' && request.refusal) throw request.refusal(own, undefined);
   const state = `revision ${own.revision}, as stored at ${formatTime(timeMs)}`;
   const report = {
     ...own,
@@ -216,7 +236,7 @@ async function openRoute(
     `${request.folder}: reading ${state}, from ${base.name} and ${plural(pieceCount, 'piece')}`,
     'routine',
   );
-  return { ...recovery, report, base, timeMs };
+  return { ...recovery, clusterId: replay.clusterId, term: replay.term, report, base, timeMs };
 }
 
 type Position = Parameters<NonNullable<OpenedOptions['findLosses']>>[0];

@@ -111,6 +111,13 @@ test('offers a way to the pieces of one of two clusters', async (t) => {
   assert.equal(await judge(folder), 'consistent 11');
 });
 
+test('says that a time is before the first backup', async (t) => {
+  const { folder } = await setUp(t);
+  const { exitCode, stderr } = await runCommand(['recover', folder, '--until=2026-03-02T08:00:00Z']);
+  assert.notEqual(exitCode, 0);
+  assert.match(stderr, /before the first backup/);
+});
+
 type Setting = Awaited<ReturnType<typeof setUp>>;
 type Row = [what: string, expected: RegExp, run: (setting: Setting, t: TestContext) => unknown];
 

@@ -6,6 +6,7 @@ import { gzipSync } from 'node:zlib';
 import { openDestination } from '../../src/commands/backup/destination.ts';
 import { Shipper, type ShipperSettings } from '../../src/commands/backup/follow/shipper.ts';
 import { plainContext } from '../../src/context.ts';
+import { RESTORE_TERM } from '../../src/datadir/start.ts';
 import { ALARM_ACTION } from '../../src/format/proto/rpcpb.ts';
 import { sealed } from '../store/database-builder.ts';
 import { backupName, sealOf } from './backup-names.ts';
@@ -47,6 +48,15 @@ export class FollowedMember {
     const member = await SimulatedMember.start(t, undefined, version);
     mkdirSync(folder, { recursive: true });
     return new FollowedMember(t, member, await member.directory({ clusterId }), folder, clusterId);
+  }
+
+  /** Returns a member that is restored from the present state. It has the same ids and the same destination. */
+  async restore(): Promise<FollowedMember> {
+    const { t, folder, clusterId } = this;
+    const member = await SimulatedMember.restore(t, await this.member.commit());
+    const dataDir = await member.directory({ clusterId });
+    appendTo(dataDir, (writer) => writer.snapshot({ index: 1, term: RESTORE_TERM }));
+    return new FollowedMember(t, member, dataDir, folder, clusterId);
   }
 
   /** Applies requests. As in etcd, the WAL records the commit of each only with the next one. */

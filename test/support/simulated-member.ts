@@ -11,6 +11,8 @@ import { confChange, ENTRY_TYPE } from '../../src/format/proto/raftpb.ts';
 import { type InternalRaftRequest, internalRaftRequest } from '../../src/format/proto/rpcpb.ts';
 import { formatSnapName, receivedName } from '../../src/format/snap/file.ts';
 import { formatSegmentName } from '../../src/format/wal/name.ts';
+import { RESTORE_TERM } from '../../src/datadir/start.ts';
+import { encodeIndex } from '../../src/store/schema/rows.ts';
 import { SegmentWriter } from '../../src/format/wal/writer.ts';
 import { BoltBackend } from '../../src/server/backend/bolt.ts';
 import { Applier, type CommittedEntry } from '../../src/store/apply/applier.ts';
@@ -77,6 +79,18 @@ export class SimulatedMember {
     started.applier.apply(started.append(addition, ENTRY_TYPE.confChange));
     started.apply({ clusterVersionSet: { ver: version } });
     return started;
+  }
+
+  /** Restores a database as a cluster of one member. Entry 1 adds that member, in the term of a restore. */
+  static async restore(t: Scope, database: Uint8Array): Promise<SimulatedMember> {
+    const edited = await SimulatedMember.open(t, MEMBER.id, database);
+    for (const name of ['consistent_index', 'term']) edited.backend.put('meta', text(name), encodeIndex(1));
+    const restored = await SimulatedMember.open(t, MEMBER.id, await edited.commit());
+    restored.term = RESTORE_TERM;
+    const addition = confChange.encode({ nodeId: MEMBER.id, context: encodeMember(MEMBER) });
+    restored.append(addition, ENTRY_TYPE.confChange);
+    restored.term = TERM;
+    return restored;
   }
 
   /** Opens a member without entries, on a copy of `database` or on an empty database. */
