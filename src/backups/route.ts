@@ -58,19 +58,36 @@ export const isContinued = ({ streams }: FollowedFiles, { clusterId, index }: Fo
 /** Returns undefined if the point is a matter of the backups alone. Without a point, the way leads to the newest state. */
 export function findWay(destination: FollowedFiles, point: Point | undefined): Way | undefined {
   if (point && 'timeMs' in point) return findWayToTime(destination, point.timeMs);
-  if (point && 'revision' in point)
-    return findWayToPosition(chooseHistory(destination, point.revision), point);
+  if (point && 'revision' in point) return findWayToRevision(destination, point.revision);
   if (point && 'index' in point) return findWayToPosition(destination, point);
   const way = findWayToEnd(destination);
   if (point) return way && { ...way, isAtEnd: false };
   return way && !isOneBackup(way) ? way : undefined;
 }
 
+function findWayToRevision(destination: FollowedFiles, revision: number): Way | undefined {
+  const { files, startMs } = chooseHistory(destination, revision);
+  const way = findWayToPosition(files, { revision }, startMs);
+  if (way || listStartsMs(destination).length === 1) return way;
+  // The newest backup of the folder can be of another history.
+  const next = listBackups(files).find(
+    (backup) => backup.timeMs >= startMs && isUsable(backup) && backup.revision >= revision,
+  );
+  if (!next || !isFollowed(next)) return undefined;
+  const alone = { series: [], streams: [] };
+  return { destination: alone, bases: [next], end: undefined, isAtEnd: false, revisionMin: 0, losses: [] };
+}
+
+/** No base is older than `startMs`. */
 function findWayToPosition(
   destination: FollowedFiles,
   point: { revision: number } | { index: number },
+  startMs = -Infinity,
 ): Way | undefined {
-  const all = listBackups(destination).filter(isUsable).filter(isFollowed).toReversed();
+  const all = listBackups(destination)
+    .filter((backup) => isUsable(backup) && backup.timeMs >= startMs)
+    .filter(isFollowed)
+    .toReversed();
   const at = all.findIndex((backup) =>
     'revision' in point ? backup.revision <= point.revision : backup.index <= point.index,
   );
@@ -137,8 +154,11 @@ export function findWayOnward(destination: FollowedFiles, base: FollowedBackup |
   return way && first && { ...way, bases: [first] };
 }
 
-/** Returns the files up to the end of the newest history that has the revision, or else all. */
-function chooseHistory(destination: FollowedFiles, revision: number): FollowedFiles {
+/** Returns the start of the newest history that can have written the revision, and the files up to its end. Else returns all. */
+function chooseHistory(
+  destination: FollowedFiles,
+  revision: number,
+): { files: FollowedFiles; startMs: number } {
   let files = destination;
   for (const startMs of listStartsMs(destination)) {
     const isWithin = ({ timeMs }: { timeMs: number }): boolean => timeMs >= startMs;
@@ -148,10 +168,13 @@ function chooseHistory(destination: FollowedFiles, revision: number): FollowedFi
       files.streams.some((stream) =>
         stream.filter(isWithin).some(({ revisionMax = Infinity }) => revisionMax >= revision),
       );
-    if (isReached && backups.some((backup) => backup.revision <= revision)) return files;
+    // A history begins at entry 1, and each entry adds at most one revision.
+    const first = backups.find(isFollowed) ?? backups[0];
+    if (isReached && first && first.revision - (first.index ?? Infinity) <= revision)
+      return { files, startMs };
     files = cutAt(files, startMs - 1);
   }
-  return destination;
+  return { files: destination, startMs: -Infinity };
 }
 
 /** Returns undefined if a job without `--follow` has stored the last file. */
@@ -190,6 +213,16 @@ function findWayToTime(destination: FollowedFiles, timeMs: number): Way | undefi
   const hasPieces = isContinued(destination, base);
   // If the next piece is on time, the earlier ones have every write up to an interval before it.
   if (hasPieces && whole.some(({ after }) => !after.isLate)) return way;
+  // A WAL without writes, as after a restore, has no piece. A job that had restarted since would have stored a backup.
+  const endsIdleStart = ([first]: PieceStream): boolean =>
+    first!.sequence === 0 &&
+    !first!.isLate &&
+    first!.source === base.source &&
+    timeMs < first!.timeMs &&
+    first!.timeMs < (end?.timeMs ?? Infinity) &&
+    first!.firstIndex <= base.index &&
+    base.index < first!.lastIndex;
+  if (around.length === 0 && own.some(endsIdleStart)) return way;
   const revisions = [base.revision, ...planRoute(way, base).streams.map((each) => each.at(-1)!.revisionMax)];
   const wasIdle = end?.clusterId === base.clusterId && revisions.includes(end.revision);
   if (wasIdle) return { ...way, revisionMin: end.revision };
@@ -256,22 +289,17 @@ function goesOn(stream: PieceStream, base: FollowedBackup, { streams }: Followed
   return last.timeMs > base.timeMs - (hasSuccessor ? 0 : CLOCK_SKEW_MS);
 }
 
-/** Returns the first backup of the same job that has a state of the pieces, unless another stream has begun since that state. */
-export function findNextBackup(
-  destination: FollowedFiles,
+/** Returns the first backup from `base` on that has reached a revision, unless the names show a restore or a wipe before it. */
+export function findBackupWith(
+  revision: number,
   base: FollowedBackup,
-  { revision, timeMs }: { revision: number; timeMs: number },
+  destination: FollowedFiles,
 ): StoredBackup | undefined {
-  const next = listBackups(destination)
-    .filter((backup) => backup.source === base.source && backup.timeMs > base.timeMs)
+  const endMs = listStartsMs(destination).findLast((startMs) => startMs > base.timeMs) ?? Infinity;
+  return listBackups(destination)
+    .filter(({ source, timeMs }) => source === base.source && base.timeMs <= timeMs && timeMs < endMs)
     .find((backup) => isUsable(backup) && backup.revision >= revision);
-  const isOfStream = next?.clusterId === base.clusterId && !hasNewStream(destination, timeMs, next.timeMs);
-  return isOfStream ? next : undefined;
 }
-
-/** Returns whether a stream has begun in a period. A restore can keep the cluster id, and uses the indexes again. */
-export const hasNewStream = ({ streams }: FollowedFiles, afterMs: number, endMs = Infinity): boolean =>
-  streams.some(([first]) => first!.sequence === 0 && afterMs < first!.timeMs && first!.timeMs <= endMs);
 
 /** Returns the time of the file that has first stored an entry. */
 export function findTimeOf(index: number, { base, streams }: PieceRoute): number {

@@ -26,7 +26,7 @@ import { assertChosen, type FolderUse, isRefused } from '../input/newest-backup.
 import { type JoinedPieces, joinPieces } from '../input/pieces.ts';
 import type { Loss } from './evidence/losses.ts';
 import { UndatedError } from './evidence/until.ts';
-import { lacksOnlyLink, openLaterBackup } from './later-backup.ts';
+import { openLaterBackup } from './later-backup.ts';
 import { type OpenedOptions, openRecovery, type Recovery } from './recover-opening.ts';
 
 export interface FollowedRequest extends OpenedOptions {
@@ -55,7 +55,8 @@ export async function openFollowed(
   let way = findWayToLastFile(destination, until) ?? findWay(destination, until);
   if (!way) {
     assertOneCluster(request);
-    if (until && 'timeMs' in until) warnIfEarly(until.timeMs, request, context);
+    // A restore goes on to choose its backup as a reader, which warns.
+    if (until && 'timeMs' in until && use !== 'restore') warnIfEarly(until.timeMs, request, context);
     return undefined;
   }
   if (until && 'timeMs' in until) assertReached(until.timeMs, request);
@@ -207,12 +208,11 @@ async function openRoute(
     refusal: isEarlier ? undefined : request.refusal,
   };
   const replay = held.use(await openRecovery(inputs, options, context));
-  const timeMs = findTimeOf(replay.report.replay?.to ?? replay.report.base.index ?? 0, route);
-  const isUnlinked = isEarlier && joined.unread.length === 0 && lacksOnlyLink(replay, route);
-  const later = isUnlinked
-    ? held.use(await openLaterBackup(replay, { route, timeMs, destination: request.destination }, context))
-    : undefined;
+  const unproven = { replay, route, isRead: joined.unread.length === 0 };
+  const later = held.use(await openLaterBackup(unproven, request, context));
   const { recovery, base } = later ?? { recovery: replay, base: earlier };
+  const timeMs =
+    later?.timeMs ?? findTimeOf(replay.report.replay?.to ?? replay.report.base.index ?? 0, route);
   const own = recovery.report;
   if (own.verdict === 'PARTIAL' && request.refusal) throw request.refusal(own, undefined);
   const state = `revision ${own.revision}, as stored at ${formatTime(timeMs)}`;
@@ -231,11 +231,9 @@ async function openRoute(
     ],
   };
   if (!request.until) await assertNoFall(recovery, route, request, context);
-  const pieceCount = route.streams.flat().length;
-  context.notice?.(
-    `${request.folder}: reading ${state}, from ${base.name} and ${plural(pieceCount, 'piece')}`,
-    'routine',
-  );
+  const pieceCount = later ? 0 : route.streams.flat().length;
+  const pieces = pieceCount > 0 ? ` and ${plural(pieceCount, 'piece')}` : '';
+  context.notice?.(`${request.folder}: reading ${state}, from ${base.name}${pieces}`, 'routine');
   return { ...recovery, clusterId: replay.clusterId, term: replay.term, report, base, timeMs };
 }
 

@@ -113,9 +113,14 @@ test('offers a way to the pieces of one of two clusters', async (t) => {
 
 test('says that a time is before the first backup', async (t) => {
   const { folder } = await setUp(t);
-  const { exitCode, stderr } = await runCommand(['recover', folder, '--until=2026-03-02T08:00:00Z']);
+  const { exitCode, stderr } = await runCommand([
+    'restore',
+    folder,
+    '--until=2026-03-02T08:00:00Z',
+    '--dry-run',
+  ]);
   assert.notEqual(exitCode, 0);
-  assert.match(stderr, /before the first backup/);
+  assert.equal(stderr.match(/before the first backup/g)?.length, 1);
 });
 
 type Setting = Awaited<ReturnType<typeof setUp>>;
@@ -139,6 +144,17 @@ const ROWS: readonly Row[] = [
   ],
   ['a revision whose piece is damaged', /^partial 9; /, ({ pieceOf }) => (flip(pieceOf(10)), { until: 10 })],
   ['a revision before a damaged piece', /^consistent 9$/, ({ pieceOf }) => (flip(pieceOf(10)), { until: 9 })],
+  [
+    'a revision whose piece is missing, before a backup',
+    /^consistent 11$/,
+    async ({ followed, round, pieceOf }) => {
+      await round(put('eleven'));
+      await round(put('twelve'));
+      await followed.backUp();
+      rmSync(pieceOf(11));
+      return { until: 11 };
+    },
+  ],
   ['a damaged last backup', /^consistent 10$/, ({ backups }) => flip(backups[1]!)],
   [
     'a damaged last backup that no piece reaches',
@@ -256,6 +272,21 @@ const ROWS: readonly Row[] = [
       async ({ folder }, t) => {
         const round = await (await FollowedMember.start(t, { folder, clusterId })).follow();
         await round(put('a', 'other'), put('b', 'other'));
+      },
+    ],
+    [
+      `a revision that the job of another cluster with the id ${clusterId} has too`,
+      /^(?:partial|agreement|backup.choice)/,
+      async ({ followed, folder, round }, t) => {
+        const other = await FollowedMember.start(t, { folder, clusterId });
+        const otherRound = await other.follow({ source: 'other' });
+        await otherRound(...puts(7).map((_, i) => put(`other ${i}`)));
+        await other.backUp('other');
+        await otherRound(...puts(20).map((_, i) => put(`later ${i}`)));
+        await other.backUp('other');
+        await round(put('later'));
+        await followed.backUp();
+        return { until: 9 };
       },
     ],
     [

@@ -1,10 +1,10 @@
-/** A point among the first writes after a restore. Exit 0 needs a later backup with the same rows. */
+/** Points around a restore, for which the backup after them must stand in. */
 import assert from 'node:assert/strict';
 import { readFileSync, rmSync, truncateSync } from 'node:fs';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { recover } from '../../src/index.ts';
-import { put } from '../store/apply/state-machine.ts';
+import { grant, put } from '../store/apply/state-machine.ts';
 import { runCommand } from '../support/command.ts';
 import { fakeClock, FollowedMember } from '../support/followed.ts';
 import { scratch } from '../support/scratch.ts';
@@ -43,6 +43,68 @@ test('takes the point from the next backup', async (t) => {
 
 type Setting = Awaited<ReturnType<typeof setUp>>;
 
+const HARMLESS: Record<string, (setting: Setting) => Promise<unknown>> = {
+  'a new lease': ({ round }) => round(grant(9n)),
+  'a restart of the job': async ({ restored }) => (await restored.follow())(),
+};
+
+for (const [what, change] of Object.entries(HARMLESS))
+  test(`takes it also after ${what}`, async (t) => {
+    const setting = await setUp(t);
+    await change(setting);
+    await setting.restored.backUp();
+    const { verdict, revision } = await recover(setting.folder, { until: setting.until });
+    assert.deepEqual([verdict, revision], ['consistent', 7]);
+  });
+
+test('dates the idle time before the first piece', async (t) => {
+  fakeClock(t);
+  const old = await FollowedMember.start(t);
+  old.write(...puts(3));
+  const restored = await old.restore();
+  const round = await restored.follow();
+  await round();
+  await restored.backUp();
+  await round();
+  const until = new Date();
+  await round(put('key', 'bad'));
+  const { verdict, revision } = await recover(old.folder, { until });
+  assert.deepEqual([verdict, revision], ['consistent', 4]);
+});
+
+/** The old history has the revisions 2 to 10. The new one is restored at revision 4, and has its first backup at 8. */
+async function setUpTwoHistories(t: TestContext) {
+  fakeClock(t);
+  const old = await FollowedMember.start(t);
+  const oldRound = await old.follow();
+  await oldRound(...puts(3));
+  await old.backUp();
+  const restored = await old.restore();
+  for (let revision = 5; revision <= 10; revision++) await oldRound(put('key', `old ${revision}`));
+  await old.backUp();
+  const round = await restored.follow();
+  await round(...[5, 6, 7, 8].map((revision) => put('key', `new ${revision}`)));
+  const backup = await restored.backUp();
+  const read = async (revision: number): Promise<string> => {
+    const { exitCode, stdout } = await runCommand(['kv', 'get', old.folder, 'key', `--until=${revision}`]);
+    return `${exitCode} ${stdout.match(/(?:old|new) \d+/)?.[0]}`;
+  };
+  return { restored, round, backup, read };
+}
+
+test('takes a revision from the newest history that has written it, also before its first backup', async (t) => {
+  const { read } = await setUpTwoHistories(t);
+  assert.deepEqual([await read(6), await read(8), await read(9)], ['0 new 6', '0 new 8', '0 old 9']);
+});
+
+test('takes no older history in place of a damaged backup', async (t) => {
+  const { restored, round, backup, read } = await setUpTwoHistories(t);
+  await round(put('key', 'new 9'));
+  await restored.backUp();
+  truncateSync(backup, 300);
+  for (const revision of [6, 8]) assert.doesNotMatch(await read(revision), /old/);
+});
+
 const UNCONFIRMED: Record<string, (setting: Setting) => Promise<unknown>> = {
   async 'is damaged'({ restored }) {
     truncateSync(await restored.backUp(), 300);
@@ -51,8 +113,8 @@ const UNCONFIRMED: Record<string, (setting: Setting) => Promise<unknown>> = {
     await round(compact(8));
     await restored.backUp();
   },
-  async 'has another lease'({ restored, round }) {
-    await round({ leaseGrant: { id: 9n, ttl: 60n } });
+  async 'has another role'({ restored, round }) {
+    await round({ authRoleAdd: { name: 'new' } });
     await restored.backUp();
   },
   async 'is of another source'({ restored }) {
@@ -61,12 +123,6 @@ const UNCONFIRMED: Record<string, (setting: Setting) => Promise<unknown>> = {
   async 'has other writes'({ old }) {
     const twin = await old.restore();
     twin.write(...['first', 'second', 'other', 'bad'].map((value) => put('key', value)));
-    await twin.backUp();
-  },
-  async 'follows a second restore with the same writes'({ old }) {
-    const twin = await old.restore();
-    const round = await twin.follow();
-    await round(...['first', 'second', 'good', 'bad'].map((value) => put('key', value)));
     await twin.backUp();
   },
   async 'would hide a missing piece'({ restored }) {

@@ -1,5 +1,4 @@
 /** Applies pieces to a backup of `backup --follow`, and judges the result by the next backup. */
-import { hasNewStream } from '../../backups/route.ts';
 import type { FollowedFiles, FollowedBackup } from '../../backups/streams.ts';
 import { Pacer } from '../../base/work/pacer.ts';
 import type { Context } from '../../context.ts';
@@ -51,8 +50,13 @@ export async function replayPieces(request: ReplayRequest, context: Context): Pr
   throw misfit(request, difference);
 }
 
-const hasBreak = ({ destination, base, next }: ReplayRequest): boolean =>
-  hasNewStream(destination, base.timeMs, next?.timeMs);
+/** Returns whether a stream has begun in between. A restore can keep the cluster id, and uses the indexes again. */
+function hasBreak({ destination, base, next }: ReplayRequest): boolean {
+  const endMs = next?.timeMs ?? Infinity;
+  return destination.streams.some(
+    ([first]) => first!.sequence === 0 && base.timeMs < first!.timeMs && first!.timeMs <= endMs,
+  );
+}
 
 /** Throws unless a break explains the error of a recovery. */
 function excuseError(error: unknown, request: ReplayRequest): undefined {
