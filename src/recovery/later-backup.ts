@@ -40,7 +40,7 @@ export async function openLaterBackup(
   context: Context,
 ): Promise<LaterBackup | undefined> {
   const { replay, route } = replayed;
-  if (!until || replay.report.verdict === 'CONSISTENT' || mayBeTwoClusters(replayed)) return undefined;
+  if (!until || replay.report.verdict === 'CONSISTENT' || hasOtherSource(route)) return undefined;
   const isGiven = 'revision' in until;
   const isUnlinked = lacksOnlyLink(replayed);
   if (!isGiven && !isUnlinked) return undefined;
@@ -56,9 +56,8 @@ export async function openLaterBackup(
 }
 
 /** A backup of one job does not settle a doubt about the files of another one. */
-function mayBeTwoClusters({ replay, route: { base, streams, witnesses } }: Replayed): boolean {
-  const hasOtherSource = witnesses.length > 0 || streams.some(([first]) => first!.source !== base.source);
-  return hasOtherSource && replay.report.losses.some(({ kind }) => kind === 'history');
+function hasOtherSource({ base, streams, witnesses }: PieceRoute): boolean {
+  return witnesses.length > 0 || streams.some(([first]) => first!.source !== base.source);
 }
 
 /** Returns whether all pieces are there, and only their link to the backup is in doubt, as for the first writes after a restore. */

@@ -155,6 +155,18 @@ const ROWS: readonly Row[] = [
       return { until: 11 };
     },
   ],
+  [
+    'a revision beside the unreadable backup of another job',
+    /^partial 11; .*may be of another history/,
+    async ({ followed, round }) => {
+      flip(await followed.backUp('other'));
+      await followed.backUp();
+      await round(put('eleven'));
+      await round(put('twelve'));
+      await followed.backUp();
+      return { until: 11 };
+    },
+  ],
   ['a damaged last backup', /^consistent 10$/, ({ backups }) => flip(backups[1]!)],
   [
     'a damaged last backup that no piece reaches',
