@@ -30,6 +30,8 @@ export interface Way {
   revisionMin: number;
   /** A sentence for each piece that is missing around the point. */
   losses: string[];
+  /** Backups of other sources that must have the same history, though `destination` lacks them. */
+  witnesses?: StoredBackup[];
 }
 
 /** The files that a recovery reads, and what their names require of its result. */
@@ -74,8 +76,33 @@ function findWayToRevision(destination: FollowedFiles, revision: number): Way | 
     (backup) => backup.timeMs >= startMs && isUsable(backup) && backup.revision >= revision,
   );
   if (!next || !isFollowed(next)) return undefined;
-  const alone = { series: [], streams: [] };
-  return { destination: alone, bases: [next], end: undefined, isAtEnd: false, revisionMin: 0, losses: [] };
+  return {
+    destination: { series: [], streams: [] },
+    bases: [next],
+    end: undefined,
+    isAtEnd: false,
+    revisionMin: 0,
+    losses: [],
+    witnesses: listNeighbours(next, files),
+  };
+}
+
+/** Returns the backup of each other source that is nearest to `base`, from the last history of that source. */
+function listNeighbours(base: FollowedBackup, { series, streams }: FollowedFiles): StoredBackup[] {
+  return series
+    .filter(({ source }) => source !== base.source)
+    .flatMap((other) => {
+      const [startMs] = listStartsMs({ series: [other], streams });
+      const latest = other.past.filter(({ timeMs }) => timeMs >= startMs!);
+      return findWitness(latest, base) ?? [];
+    });
+}
+
+/** Returns the nearest usable backup. Else it returns one that has failed, because an unread history is a doubt. */
+function findWitness(backups: readonly StoredBackup[], base: FollowedBackup): StoredBackup | undefined {
+  const distanceOf = ({ timeMs }: StoredBackup): number => Math.abs(timeMs - base.timeMs);
+  const nearest = backups.toSorted((a, b) => distanceOf(a) - distanceOf(b));
+  return nearest.find(isUsable) ?? nearest[0];
 }
 
 /** No base is older than `startMs`. */
@@ -265,7 +292,9 @@ export function planRoute({ destination, end, isAtEnd, ...way }: Way, base: Foll
   const linkedSources = new Set([base.source, ...streams.map(([first]) => first!.source)]);
   const witnesses = destination.series
     .filter(({ source }) => !linkedSources.has(source))
-    .flatMap(({ past }) => past.findLast((backup) => isUsable(backup) && backup.timeMs <= base.timeMs) ?? [])
+    .map(({ past }) => past.filter(({ timeMs }) => timeMs <= base.timeMs))
+    .flatMap((earlier) => findWitness(earlier, base) ?? [])
+    .concat(way.witnesses ?? [])
     .filter(isOfCluster);
   return {
     base,

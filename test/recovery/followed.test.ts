@@ -155,16 +155,27 @@ const ROWS: readonly Row[] = [
       return { until: 11 };
     },
   ],
+  ...Object.entries({ damaged: flip, truncated: (path: string) => truncateSync(path, 300) }).map(
+    ([how, spoil]): Row => [
+      `a revision beside the ${how} backup of another job`,
+      /^partial 11; .*may be of another history/,
+      async ({ followed, round }) => {
+        spoil(await followed.backUp('other'));
+        await followed.backUp();
+        await round(put('eleven'));
+        await round(put('twelve'));
+        await followed.backUp();
+        return { until: 11 };
+      },
+    ],
+  ),
   [
-    'a revision beside the unreadable backup of another job',
-    /^partial 11; .*may be of another history/,
-    async ({ followed, round }) => {
-      flip(await followed.backUp('other'));
+    'the truncated backup of another job that has an older good one',
+    /^consistent 10$/,
+    async ({ followed }) => {
+      await followed.backUp('other');
+      truncateSync(await followed.backUp('other'), 300);
       await followed.backUp();
-      await round(put('eleven'));
-      await round(put('twelve'));
-      await followed.backUp();
-      return { until: 11 };
     },
   ],
   ['a damaged last backup', /^consistent 10$/, ({ backups }) => flip(backups[1]!)],

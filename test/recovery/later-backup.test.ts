@@ -73,7 +73,7 @@ test('dates the idle time before the first piece', async (t) => {
 });
 
 /** The old history has the revisions 2 to 10. The new one is restored at revision 4, and has its first backup at 8. */
-async function setUpTwoHistories(t: TestContext) {
+async function setUpTwoHistories(t: TestContext, oldSources = ['job']) {
   fakeClock(t);
   const old = await FollowedMember.start(t);
   const oldRound = await old.follow();
@@ -81,7 +81,8 @@ async function setUpTwoHistories(t: TestContext) {
   await old.backUp();
   const restored = await old.restore();
   for (let revision = 5; revision <= 10; revision++) await oldRound(put('key', `old ${revision}`));
-  await old.backUp();
+  for (const source of oldSources) await old.backUp(source);
+  const twin = await restored.restore();
   const round = await restored.follow();
   await round(...[5, 6, 7, 8].map((revision) => put('key', `new ${revision}`)));
   const backup = await restored.backUp();
@@ -89,12 +90,31 @@ async function setUpTwoHistories(t: TestContext) {
     const { exitCode, stdout } = await runCommand(['kv', 'get', old.folder, 'key', `--until=${revision}`]);
     return `${exitCode} ${stdout.match(/(?:old|new) \d+/)?.[0]}`;
   };
-  return { restored, round, backup, read };
+  return { restored, twin, round, backup, read };
 }
 
 test('takes a revision from the newest history that has written it, also before its first backup', async (t) => {
   const { read } = await setUpTwoHistories(t);
   assert.deepEqual([await read(6), await read(8), await read(9)], ['0 new 6', '0 new 8', '0 old 9']);
+});
+
+test('compares the first backup of a history with that of a second host', async (t) => {
+  const { restored, read } = await setUpTwoHistories(t, ['job', 'other']);
+  await restored.backUp('other');
+  assert.equal(await read(6), '0 new 6');
+});
+
+test('does not vouch for such a revision beside a second cluster with the same id', async (t) => {
+  const { twin, read } = await setUpTwoHistories(t);
+  twin.write(...[5, 6, 7, 8].map((revision) => put('key', `twin ${revision}`)));
+  await twin.backUp('other');
+  assert.doesNotMatch(await read(6), /^0/);
+});
+
+test('does not vouch for it beside the truncated backup of another job', async (t) => {
+  const { restored, read } = await setUpTwoHistories(t);
+  truncateSync(await restored.backUp('other'), 300);
+  assert.equal(await read(6), '3 new 6');
 });
 
 test('takes no older history in place of a damaged backup', async (t) => {
