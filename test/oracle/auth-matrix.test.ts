@@ -112,20 +112,20 @@ async function recordedLines(
 test('detects each mutant of our access control', { skip: skip || ownServerSkip }, async (t) => {
   const folder = scratch(t);
   const recorded = new Map<string, string[]>();
-  const unnoticed: string[] = [];
   for (const [number, mutant] of AUTH_MUTANTS.entries()) {
     const { name, part = 'cells', tokens = 'jwt' } = mutant;
     const args = [CHEAP_LOGINS, ...KINDS[tokens]!(folder)];
     const run = `${part} ${tokens}`;
     const theirs = recorded.get(run) ?? (await recordedLines(t, join(folder, run), { part, args }));
     recorded.set(run, theirs);
-    const home = join(folder, `mutant-${number}`);
-    const server = await startServer(mutantProgram(home, mutant), { dataDir: join(home, 'data'), args });
-    endAfter(t, () => server);
-    const found = await firstDifference(theirs, server, { part, args: part === 'cells' ? SOME : [] });
-    await server.kill();
-    t.diagnostic(`${name}: ${JSON.stringify(found)}`);
-    if (found === undefined) unnoticed.push(name);
+    await t.test(name, async (t) => {
+      const home = join(folder, `mutant-${number}`);
+      const server = await startServer(mutantProgram(home, mutant), { dataDir: join(home, 'data'), args });
+      endAfter(t, () => server);
+      const found = await firstDifference(theirs, server, { part, args: part === 'cells' ? SOME : [] });
+      await server.kill();
+      t.diagnostic(JSON.stringify(found ?? null));
+      assert.notEqual(found, undefined);
+    });
   }
-  assert.deepEqual(unnoticed, []);
 });
