@@ -1,4 +1,4 @@
-/** Verifies one input. Its report is printed while others are checked, so it gets its display paths here. */
+/** Verifies one input. The report of an unpacked one has temporary paths until it is rendered. */
 import { join, resolve } from 'node:path';
 import { listNames } from '../base/fs/directory.ts';
 import { Pacer } from '../base/work/pacer.ts';

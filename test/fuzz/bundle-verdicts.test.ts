@@ -7,6 +7,7 @@ import assert from 'node:assert/strict';
 import { existsSync, mkdirSync, readFileSync, truncateSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { test } from 'node:test';
+import { render } from '../../src/base/text/render.ts';
 import type { Layer, VerifyReport } from '../../src/check/report.ts';
 import { verify } from '../../src/check/verify.ts';
 import { plainContext } from '../../src/context.ts';
@@ -185,7 +186,7 @@ test(`reports the same for ${DIRECTORY_ROUNDS} damaged directories as for their 
       ];
       const what = `ETCDKIT_SEED=${SEED}, round ${round}, ${name}, ${file}: ${describeEdit(edit)}`;
       const roots = [archive, path];
-      assert.deepEqual(saying(packed, roots), saying(plain, roots), what);
+      assert.deepEqual(saying(render(packed, context), roots), saying(plain, roots), what);
     } finally {
       writeFileSync(file, original);
     }
@@ -201,7 +202,7 @@ test('reports the same for a directory without meta pages as for its archive', a
   const [packed, plain] = [await verifySnapshot(archive, {}, context), await verify(path)];
   const roots = [archive, path];
   assert.equal(plain.verdict, 'DAMAGED');
-  assert.deepEqual(saying(packed, roots), saying(plain, roots));
+  assert.deepEqual(saying(render(packed, context), roots), saying(plain, roots));
 });
 
 test('accepts every undamaged fixture, as stored and as a bundle', async (t) => {
