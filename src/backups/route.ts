@@ -72,6 +72,12 @@ function findWayToRevision(destination: FollowedFiles, revision: number): Way | 
   const way = findWayToPosition(files, { revision }, startMs);
   if (way || listStartsMs(destination).length === 1) return way;
   // The newest backup of the folder can be of another history.
+  return findWayBack(destination, revision);
+}
+
+/** Returns the way from the first backup that has reached a revision, for one that no piece leads to. */
+export function findWayBack(destination: FollowedFiles, revision: number): Way | undefined {
+  const { files, startMs } = chooseHistory(destination, revision);
   const next = listBackups(files).find(
     (backup) => backup.timeMs >= startMs && isUsable(backup) && backup.revision >= revision,
   );

@@ -7,6 +7,7 @@ import {
   findLastMsBefore,
   findTimeOf,
   findWay,
+  findWayBack,
   findWayToLastFile,
   isContinued,
   planRoute,
@@ -52,7 +53,7 @@ export async function openFollowed(
   context: Context,
 ): Promise<Followed | undefined> {
   const { folder, destination, until, use } = request;
-  let way = findWayToLastFile(destination, until) ?? findWay(destination, until);
+  const way = findWayToLastFile(destination, until) ?? findWay(destination, until);
   if (!way) {
     assertOneCluster(request);
     // A restore goes on to choose its backup as a reader, which warns.
@@ -64,6 +65,20 @@ export async function openFollowed(
   assertDecided(doubts, request);
   assertChosen(folder, doubts, use, ', or a point with --until');
   for (const { text } of doubts) context.notice?.(`Warning: ${text}`);
+  try {
+    return await openWay(way, request, context);
+  } catch (error) {
+    // The pieces end before the next backup if the member has skipped entries, as in a repair.
+    const isFuture = error instanceof ToolError && error.code === 'mvcc.future';
+    const back = isFuture && until && 'revision' in until && findWayBack(destination, until.revision);
+    if (!back) throw error;
+    return await openWay(back, request, context);
+  }
+}
+
+/** Recovers from the first base that is sound. The search for a deletion goes on in the older ones. */
+async function openWay(way: Way, request: FollowedRequest, context: Context): Promise<Followed | undefined> {
+  const { destination, until } = request;
   let failure: unknown;
   for (const backup of way.bases) {
     const isSearch = until !== undefined && 'deletedKey' in until;

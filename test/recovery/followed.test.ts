@@ -178,6 +178,15 @@ const ROWS: readonly Row[] = [
       await followed.backUp();
     },
   ],
+  ...[11, 13].map((until): Row => [
+    `revision ${until}, if only a backup at 12 follows the last piece`,
+    until === 11 ? /^consistent 11$/ : /^mvcc.future$/,
+    async ({ followed }) => {
+      followed.write(put('eleven'), put('twelve'));
+      await followed.backUp();
+      return { until };
+    },
+  ]),
   ['a damaged last backup', /^consistent 10$/, ({ backups }) => flip(backups[1]!)],
   [
     'a damaged last backup that no piece reaches',
