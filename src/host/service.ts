@@ -79,6 +79,7 @@ export async function runServiceCommands(commands: readonly ShellText[]): Promis
     );
   for (const command of commands) {
     const failure = await run(command);
-    if (failure !== undefined) throw new ToolError('host.service', `${command} has failed: ${failure}`);
+    if (failure !== undefined)
+      throw new ToolError('host.service', `${command} has failed: ${failure.replaceAll(/\s*\n\s*/g, ' ')}`);
   }
 }

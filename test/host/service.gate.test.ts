@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { mkdirSync, readdirSync, rmSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import type { ShellText } from '../../src/base/text/shell.ts';
+import { sh, type ShellText } from '../../src/base/text/shell.ts';
 import { Root } from '../../src/host/root.ts';
 import { runServiceCommands, startCommands } from '../../src/host/service.ts';
 import { POD_SERVICE } from '../../src/host/services/pod.ts';
@@ -54,4 +54,11 @@ test('hides the link that starts a unit at a boot, and brings it back after one'
   assert.match((await diagnoseRoot(root)).facts.host.stop!.path, /\/run\/systemd\/.*etcdkit-stop.conf$/);
   rmSync(join(root, 'run'), { recursive: true });
   await assertStartUndoes(root, before);
+});
+
+test('reports the lines of a failed command as one', async () => {
+  await assert.rejects(runServiceCommands([sh`printf 'Job failed.\\n  See the journal.\\n' >&2; false`]), {
+    code: 'host.service',
+    message: /has failed: Job failed\. See the journal\.$/,
+  });
 });
