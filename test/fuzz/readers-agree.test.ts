@@ -17,6 +17,8 @@ import { drawHistory } from './simulation/history.ts';
 
 const HISTORY_COUNT = 20;
 const TRIES_PER_HISTORY = 25;
+/** If most WALs of a history end in uncommitted entries, it takes more tries to get one exit 0. */
+const TRIES_MAX = 250;
 
 const READERS = [
   (path: string) => ['kv', 'get', path, '', '--prefix', '-w', 'json'],
@@ -47,7 +49,7 @@ for (let history = 0; history < HISTORY_COUNT; history++) {
     const moments = await drawHistory(randomFor(SEED, 0, history));
     const folder = scratch(t);
     let count = 0;
-    for (let number = 0; number < TRIES_PER_HISTORY; number++) {
+    for (let number = 0; number < (count > 0 ? TRIES_PER_HISTORY : TRIES_MAX); number++) {
       const random = randomFor(SEED, 4, history, number);
       const member = withDamage(random, random.pick(random.pick(moments).directories));
       const path = join(folder, `member-${number}`);
