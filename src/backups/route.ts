@@ -2,7 +2,7 @@
  * Chooses the backup and the pieces that lead to a point, from their names alone. The newest backup before the point has
  * every earlier write, so only the streams that go on after it count. The audit then proves that all are of one history.
  */
-import { CLOCK_SKEW_MS, type StoredBackup } from './catalog.ts';
+import { CLOCK_SKEW_MS, type Series, type StoredBackup } from './catalog.ts';
 import type { Fall } from './falls.ts';
 import { isUsable } from './name.ts';
 import {
@@ -89,20 +89,28 @@ export function findWayBack(destination: FollowedFiles, revision: number): Way |
     isAtEnd: false,
     revisionMin: 0,
     losses: [],
-    witnesses: listNeighbours(next, files),
+    witnesses: listNeighbours(next, files, startMs),
   };
 }
 
 /** Returns the backup of each other source that is nearest to `base`, from the last history of that source. */
-function listNeighbours(base: FollowedBackup, { series, streams }: FollowedFiles): StoredBackup[] {
+function listNeighbours(
+  base: FollowedBackup,
+  { series, streams }: FollowedFiles,
+  startMs: number,
+): StoredBackup[] {
   return series
-    .filter(({ source }) => source !== base.source)
+    .filter((other) => other.source !== base.source && goesOnAfter(startMs, other))
     .flatMap((other) => {
-      const [startMs] = listStartsMs({ series: [other], streams });
-      const latest = other.past.filter(({ timeMs }) => timeMs >= startMs!);
+      const [ownStartMs] = listStartsMs({ series: [other], streams });
+      const latest = other.past.filter(({ timeMs }) => timeMs >= ownStartMs!);
       return findWitness(latest, base) ?? [];
     });
 }
+
+/** A job that has ended before a restore or a wipe, as on a lost host, has only the abandoned history. */
+const goesOnAfter = (startMs: number, { past }: Series): boolean =>
+  past.some(({ timeMs }) => timeMs >= startMs);
 
 /** Returns the nearest usable backup. Else it returns one that has failed, because an unread history is a doubt. */
 function findWitness(backups: readonly StoredBackup[], base: FollowedBackup): StoredBackup | undefined {
@@ -297,7 +305,7 @@ export function planRoute({ destination, end, isAtEnd, ...way }: Way, base: Foll
   const foreign = [...laterPieces, ...later].find((file) => !isOfCluster(file));
   const linkedSources = new Set([base.source, ...streams.map(([first]) => first!.source)]);
   const witnesses = destination.series
-    .filter(({ source }) => !linkedSources.has(source))
+    .filter((series) => !linkedSources.has(series.source) && goesOnAfter(startMs, series))
     .map(({ past }) => past.filter(({ timeMs }) => timeMs <= base.timeMs))
     .flatMap((earlier) => findWitness(earlier, base) ?? [])
     .concat(way.witnesses ?? [])
@@ -310,6 +318,11 @@ export function planRoute({ destination, end, isAtEnd, ...way }: Way, base: Foll
     revisionMin: Math.max(way.revisionMin, ...later.filter(isOfCluster).map(({ revision }) => revision)),
     losses: [...way.losses, ...(foreign ? [`${foreign.path} is later, but of another cluster id`] : [])],
   };
+}
+
+/** Returns whether the route has files of a job other than that of its backup. */
+export function hasOtherSource({ base, streams, witnesses }: PieceRoute): boolean {
+  return witnesses.length > 0 || streams.some(([first]) => first!.source !== base.source);
 }
 
 /** Returns whether a stream can have writes that the backup lacks. */

@@ -9,6 +9,7 @@ import {
   findWay,
   findWayBack,
   findWayToLastFile,
+  hasOtherSource,
   isContinued,
   planRoute,
   type PieceRoute,
@@ -96,7 +97,12 @@ async function openWay(way: Way, request: FollowedRequest, context: Context): Pr
       return { ...followed, [Symbol.dispose]: () => owned.dispose() };
     } catch (error) {
       if (error instanceof UndatedError) throw undated(request, error);
-      if (!isSearch || !(error instanceof ToolError) || error.code !== 'recover.until') throw error;
+      if (!(error instanceof ToolError)) throw error;
+      if (error.code === 'agreement.cluster' && hasOtherSource(route))
+        throw new RefusedError(error.code, error.message, {
+          hint: moveAside('of the job with the wrong history'),
+        });
+      if (!isSearch || error.code !== 'recover.until') throw error;
       way = { ...way, end: backup };
     }
   }
@@ -134,15 +140,15 @@ function assertOneCluster(request: FollowedRequest): void {
   );
 }
 
+const moveAside = (which: string): string =>
+  `move the files ${which} to another folder, also those in ${PIECES_FOLDER}; one backup lacks the writes after it`;
+
 /** One backup lacks what the pieces after it have, so these hints lead to the pieces instead. Throws `backup.choice`. */
 function assertDecided([doubt]: readonly Doubt[], { folder, destination, use }: FollowedRequest): void {
   if (!doubt || !isRefused(doubt.kind, use)) return;
   const refusal = (hint: string): RefusedError =>
     new RefusedError('backup.choice', `cannot choose a state in ${folder}: ${doubt.text}`, { hint });
-  if (doubt.kind === 'several')
-    throw refusal(
-      `move the files with the id of each other cluster to another folder, also those in ${PIECES_FOLDER}; one backup lacks the writes after it`,
-    );
+  if (doubt.kind === 'several') throw refusal(moveAside('with the id of each other cluster'));
   const fall = destination.series.find(({ openFall }) => openFall)?.openFall;
   if (!fall || !isFollowed(fall.before)) return;
   const lastMs = findLastMsBefore(destination, fall);

@@ -1,6 +1,6 @@
 /** Takes a point from the backup after it, if the audit does not vouch for the pieces that lead to it. */
 import type { StoredBackup } from '../backups/catalog.ts';
-import { findBackupWith, type PieceRoute } from '../backups/route.ts';
+import { findBackupWith, hasOtherSource, type PieceRoute } from '../backups/route.ts';
 import { type FollowedFiles, splitAtGaps } from '../backups/streams.ts';
 import { Pacer } from '../base/work/pacer.ts';
 import type { Context } from '../context.ts';
@@ -40,6 +40,7 @@ export async function openLaterBackup(
   context: Context,
 ): Promise<LaterBackup | undefined> {
   const { replay, route } = replayed;
+  // A backup of one job does not settle a doubt about the files of another one.
   if (!until || replay.report.verdict === 'CONSISTENT' || hasOtherSource(route)) return undefined;
   const isGiven = 'revision' in until;
   const isUnlinked = lacksOnlyLink(replayed);
@@ -53,11 +54,6 @@ export async function openLaterBackup(
       `Warning: no backup confirms revision ${revision} of the restored cluster; a running job stores one within six intervals`,
     );
   return undefined;
-}
-
-/** A backup of one job does not settle a doubt about the files of another one. */
-function hasOtherSource({ base, streams, witnesses }: PieceRoute): boolean {
-  return witnesses.length > 0 || streams.some(([first]) => first!.source !== base.source);
 }
 
 /** Returns whether all pieces are there, and only their link to the backup is in doubt, as for the first writes after a restore. */

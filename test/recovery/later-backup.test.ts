@@ -90,7 +90,7 @@ async function setUpTwoHistories(t: TestContext, oldSources = ['job']) {
     const { exitCode, stdout } = await runCommand(['kv', 'get', old.folder, 'key', `--until=${revision}`]);
     return `${exitCode} ${stdout.match(/(?:old|new) \d+/)?.[0]}`;
   };
-  return { restored, twin, round, backup, read };
+  return { old, restored, twin, round, backup, read };
 }
 
 test('takes a revision from the newest history that has written it, also before its first backup', async (t) => {
@@ -102,6 +102,21 @@ test('compares the first backup of a history with that of a second host', async 
   const { restored, read } = await setUpTwoHistories(t, ['job', 'other']);
   await restored.backUp('other');
   assert.equal(await read(6), '0 new 6');
+});
+
+test('passes over a host that was lost before the restore', async (t) => {
+  const { read } = await setUpTwoHistories(t, ['job', 'other']);
+  assert.deepEqual([await read(6), await read(8)], ['0 new 6', '0 new 8']);
+});
+
+test('leads to the pieces if the old history goes on beside the restored one', async (t) => {
+  const { old, restored } = await setUpTwoHistories(t, ['job', 'other']);
+  await old.backUp('other');
+  await restored.backUp();
+  await assert.rejects(recover(old.folder, { until: 8 }), {
+    code: 'agreement.cluster',
+    hint: /^move the files of the job/,
+  });
 });
 
 test('does not vouch for such a revision beside a second cluster with the same id', async (t) => {
