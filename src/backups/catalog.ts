@@ -42,8 +42,8 @@ export interface Series {
   falls: Array<Fall<StoredBackup>>;
   /** The fall that an operator has yet to look into. */
   openFall: Fall<StoredBackup> | undefined;
-  /** The last backup of each other cluster with this source. */
-  rivals: StoredBackup[];
+  /** The backups of each other cluster with this source, without those in the future. */
+  rivals: StoredBackup[][];
 }
 
 function toStoredBackup(file: ListedFile): StoredBackup | undefined {
@@ -93,7 +93,9 @@ function judgeSource(source: string | undefined, all: StoredBackup[], latestMs: 
       newest,
       falls,
       openFall: findOpenFall(falls, usable),
-      rivals: groups.flatMap((other) => (other === backups ? [] : (other.findLast(isPast) ?? []))),
+      rivals: groups
+        .filter((other) => other !== backups && other.some(isPast))
+        .map((other) => other.filter(isPast)),
     };
   });
 }

@@ -1,7 +1,7 @@
 /** Decides from the names alone which backups of a series stay, and why. */
 import type { Series, StoredBackup } from './catalog.ts';
 import { hasSuccessor } from './clusters.ts';
-import { findDeepestFall } from './falls.ts';
+import { findDeepestFall, findFalls } from './falls.ts';
 import { type BackupMark, isUsable } from './name.ts';
 
 const DAY_MS = 86_400_000;
@@ -148,6 +148,7 @@ export function planRetention(series: Series, rules: RunRules, scope: RetentionS
   applyRules(ruled, rules, keep);
   // A run that has failed removes no good backup. These do not grow in number meanwhile.
   if (scope === 'own' && ruled.at(-1)?.mark !== 'good') keep('newest-is-marked', ruled.filter(isGood));
+  pinFalls(series, undecidedIds, keep);
   pin(series, ruled, keep);
   return reasons;
 }
@@ -181,23 +182,31 @@ function selectFirstOfPeriods(
     .map(([first]) => first!);
 }
 
-/** Keeps what no rule can replace. The number of these backups grows only with the number of cluster ids. */
-function pin({ past, falls, openFall, rivals }: Series, ruled: readonly StoredBackup[], keep: Keep): void {
+/** Keeps the last fall, the deepest and the open one. The backups of an id that may be a second cluster displace none of them. */
+function pinFalls({ past, falls, openFall }: Series, undecidedIds: ReadonlySet<bigint>, keep: Keep): void {
+  const decided = past.filter((backup) => isUsable(backup) && !undecidedIds.has(backup.clusterId));
+  const pinned = [falls, findFalls(decided)].flatMap((each) => [each.at(-1), findDeepestFall(each)]);
+  // Without the backup after it, a fall would move to a later one, or vanish with its pin.
+  keep(
+    'fall',
+    [...pinned, openFall].flatMap((fall) => [fall?.before, fall?.after]),
+  );
+}
+
+/** Keeps what else no rule can replace. The number of these backups grows only with the number of cluster ids. */
+function pin({ past, rivals }: Series, ruled: readonly StoredBackup[], keep: Keep): void {
   const isBundle = ({ extension }: StoredBackup): boolean => extension.startsWith('.tar.');
   for (const own of Map.groupBy(ruled.filter(isGood), (backup) => backup.rules).values())
     keep('included-files', [own.findLast(isBundle)]);
-  // Without the backup after it, a fall would move to a later one, or vanish with its pin.
-  const pinned = [falls.at(-1), findDeepestFall(falls), openFall];
-  keep(
-    'fall',
-    pinned.flatMap((fall) => [fall?.before, fall?.after]),
-  );
   for (const own of Map.groupBy(past.filter(isUsable), ({ clusterId }) => clusterId).values()) {
     const last = own.findLast(isGood) ?? own.at(-1);
     if (last !== ruled.at(-1)) keep('last-of-cluster', [last]);
   }
-  // These show that the ids alternate.
-  const witnesses = rivals.map((rival) => past.findLast(({ timeMs }) => timeMs < rival.timeMs));
+  // These show that the ids alternate. Without them, an earlier id of the other cluster would count as one of this cluster.
+  const lastOfIds = new Map(rivals.flat().map((rival) => [rival.clusterId, rival]));
+  const witnesses = [...lastOfIds.values()].map((rival) =>
+    past.findLast(({ timeMs }) => timeMs < rival.timeMs),
+  );
   keep('other-cluster', witnesses);
 }
 

@@ -35,6 +35,6 @@ export function listSeriesWarnings(all: readonly Series[]): string[] {
 }
 
 function describeSharing({ source, clusterId, rivals }: Series): string {
-  const ids = [clusterId, ...rivals.map((rival) => rival.clusterId)].map(formatId).sort();
+  const ids = [clusterId, ...rivals.map((rival) => rival.at(-1)!.clusterId)].map(formatId).sort();
   return `the clusters ${ids.join(' and ')} share the source ${source}, and are judged apart: give each job its own --source`;
 }

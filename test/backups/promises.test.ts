@@ -185,6 +185,23 @@ test('years of jobs lose no promised backup, and a steady job stays bounded', as
   await fc.assert(property, { numRuns: isFull ? 200 : 12 });
 });
 
+/** The kind of event by week, and the first week of the second cluster. */
+const REGRESSIONS: Record<string, [events: Record<number, string>, secondWeek: number]> = {
+  'the earlier id of a restored cluster stays apart from a second cluster': [
+    { 1: 'etcdutl', 3: 'etcdkit' },
+    0,
+  ],
+  'the first backup of a second cluster displaces no fall': [{ 1: 'etcdkit', 2: 'wipe', 4: 'deletion' }, 5],
+};
+
+for (const [title, [kinds, secondWeek]] of Object.entries(REGRESSIONS))
+  test(title, () => {
+    const none = { keepDaily: undefined, keepWeekly: undefined, keepMonthly: undefined };
+    const rules = Array.from({ length: 4 }, () => ({ keep: 1, ...none }));
+    const events = Object.entries(kinds).map(([week, kind]) => ({ week: Number(week), dayCount: 1, kind }));
+    assert.equal([...simulate({ rules, events, secondWeek }, false)].length, events.length);
+  });
+
 /** Returns the path that a command has chosen, or the message of its refusal. */
 const choiceOf = (choosing: Promise<{ path: string }>): Promise<string> =>
   choosing.then(
