@@ -84,10 +84,12 @@ test('a point that later writes could move has no limit only with a proven end',
   const verdictOf = async (input: string, until: string): Promise<string> => {
     const output = join(scratch(t), 'rescued.db');
     const { stdout } = await run('recover', input, '--until', until, '-o', output, '-w', 'json');
-    const { verdict, limits } = JSON.parse(stdout) as { verdict: string; limits: string[] };
+    const { verdict, limits, error } = JSON.parse(stdout);
+    if (error) return error.code;
     return limits.length > 0 ? `${verdict} with limits` : verdict;
   };
-  assert.equal(await verdictOf(BACKUP, '2027-01-01T00:00Z'), 'consistent with limits');
+  assert.equal(await verdictOf(BACKUP, '2026-03-02T09:01:45Z'), 'consistent with limits');
+  assert.equal(await verdictOf(BACKUP, '2027-01-01T00:00Z'), 'mvcc.future');
   assert.equal(await verdictOf(DATA_DIR, '2027-01-01T00:00Z'), 'consistent');
   assert.equal(await verdictOf(DATA_DIR, BEFORE_DELETE), 'consistent');
 });
@@ -146,7 +148,7 @@ test('prints the uncertainty of a time', async () => {
       "(uncertain by 10 s and the skew of the cluster's clocks)",
   );
   assert.equal(
-    await pointOf(BACKUP, '2026-03-02T09:02Z'),
+    await pointOf(DATA_DIR, '2026-03-02T09:02Z'),
     'revision 362, the newest; revision 353 is dated 2026-03-02T09:01:45Z ' +
       '(uncertain: revisions after 353 hold no time, and may be later than 2026-03-02T09:02:00Z)',
   );
