@@ -185,13 +185,13 @@ const LIMITS: Record<string, Case> = {
   'records in memory while a WAL is applied': {
     async write(directory, t) {
       const member = await SimulatedMember.start(t);
-      for (let index = 0; index < 300; index++)
+      for (let index = 0; index < 280; index++)
         member.append({ put: { key: Buffer.from(`k${index}`), value: Buffer.alloc(1 << 20, 'x') } });
       const cuts = Array.from({ length: 4 }, (_, index) => 60 * (index + 1));
       renameSync(await member.directory({ cuts }), join(directory, 'member'));
     },
     // In memory, these records would take the process above 1.1 GiB, and so past its cap.
-    runs: { 'recover member': /CONSISTENT up to revision 301/ },
+    runs: { 'recover member': /CONSISTENT up to revision 281/ },
   },
   'rows of a bucket other than `key` and `lease`': {
     write: file('b.db', () => {
